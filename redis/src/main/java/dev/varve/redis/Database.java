@@ -45,6 +45,17 @@ public final class Database {
         return ALL.get(count - 1).get(number);
     }
 
+    /** Returns the database that has a key of the store, on a server with so many. */
+    public static Database ofKey(byte[] key, int count) {
+        for (int number = 1; number < count && OTHERS.contains(key); number++) {
+            byte[] prefix = of(number).prefix;
+            if (Arrays.equals(key, 0, Math.min(key.length, prefix.length), prefix, 0, prefix.length)) {
+                return of(number, count);
+            }
+        }
+        return of(0, count);
+    }
+
     /** The number of databases of the server. */
     public int count() {
         return count;

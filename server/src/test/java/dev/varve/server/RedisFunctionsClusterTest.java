@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Functions and {@code --resp-cluster} on all nodes: without shards, with them, and after the loss of the leader. */
+/** Functions, tracking and {@code --resp-cluster} on all nodes: without shards, with them, and after a failover. */
 @Tag("proof")
 @Timeout(300)
 class RedisFunctionsClusterTest {
@@ -36,15 +36,19 @@ class RedisFunctionsClusterTest {
     }
 
     @Test
-    void everyNodeKnowsTheLibrariesAndTheMaster() {
+    void everyNodeKnowsTheLibrariesTheChangesAndTheMaster() throws IOException {
         cluster.startAll();
         List<String> all = cluster.nodes();
         String follower = cluster.leader(0).equals("a") ? "b" : "a";
         load(follower);
         check(all);
 
-        cluster.enable();
-        int second = cluster.split("m");
+        checkTracking(follower, () -> {});
+
+        checkTracking(follower, cluster::enable);
+        checkTracking(follower, () -> cluster.split("m"));
+        int second = cluster.shardOf("z");
+        checkTracking(cluster.without(second), () -> {});
         check(all);
         load(cluster.without(second));
         check(all);
@@ -83,6 +87,20 @@ class RedisFunctionsClusterTest {
             assertThat(call(node, "CLUSTER", "NODES"))
                     .containsOnlyOnce("myself")
                     .containsOnlyOnce("master");
+        }
+    }
+
+    /** A write through another node invalidates, also after a change of the shards. */
+    private void checkTracking(String node, Runnable meanwhile) throws IOException {
+        try (RedisSocket client = cluster.redis(node)) {
+            client.call("HELLO", "3");
+            assertThat(client.call("CLIENT", "TRACKING", "ON")).isEqualTo("+OK");
+            assertThat(client.call("MGET", "a", "z")).startsWith("*2 ");
+            meanwhile.run();
+            call(node.equals("c") ? "d" : "c", "MSET", "a", "1", "z", "1");
+
+            assertThat(List.of(client.reply(), client.reply()))
+                    .containsExactlyInAnyOrder(">2 $10 invalidate *1 $1 a", ">2 $10 invalidate *1 $1 z");
         }
     }
 

@@ -15,6 +15,7 @@ import java.net.SocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
@@ -106,6 +107,28 @@ final class Clients {
         return lines.toString();
     }
 
+    /** Finds a connection of this node by its id, if it has logged in as a user. */
+    static CompletionStage<Optional<RespConnection>> find(EventLoops loops, long id, String login) {
+        CompletableFuture<Optional<RespConnection>> found = CompletableFuture.completedFuture(Optional.empty());
+        for (EventLoopContext loop : loops.all()) {
+            found = found.thenCombine(
+                    CompletableFuture.supplyAsync(() -> find(loop, id, login), loop.eventLoop()),
+                    (earlier, here) -> earlier.or(() -> here));
+        }
+        return found;
+    }
+
+    private static Optional<RespConnection> find(EventLoopContext loop, long id, String login) {
+        for (Connection each : loop.connections()) {
+            if (each instanceof RespConnection connection
+                    && connection.session().id() == id
+                    && property(connection, "login").equals(login)) {
+                return Optional.of(connection);
+            }
+        }
+        return Optional.empty();
+    }
+
     private static boolean matches(RespConnection connection, ClientQuestion question) {
         return question.filters().entrySet().stream()
                 .allMatch(filter -> filter.getValue().contains(property(connection, filter.getKey())));
@@ -147,7 +170,8 @@ final class Clients {
         String flags = (connection.server().monitors().has(connection) ? "O" : "")
                 + (connection.blocked() == null ? "" : "b")
                 + (connection.isSubscribed() ? "P" : "")
-                + (connection.queue().isOpen() ? "x" : "");
+                + (connection.queue().isOpen() ? "x" : "")
+                + (connection.tracking() == null ? "" : "t");
         return "id=" + session.id() + " addr=" + property(connection, "addr") + " laddr="
                 + property(connection, "laddr")
                 + " fd=-1 name=" + Session.listed(session.name()) + " age=" + session.ageSeconds(now) + " idle="
@@ -159,7 +183,8 @@ final class Clients {
                 + " ssub=" + connection.subscriptions(SubscriptionKind.SHARD_CHANNEL)
                 + " multi=" + (connection.queue().isOpen() ? connection.queue().size() : -1) + " " + BUFFERS
                 + " omem=" + connection.unsentBytes() + " tot-mem=0 events=r cmd=" + session.lastCommand()
-                + " user=" + property(connection, "user") + " redir=-1 resp=" + (session.version3() ? 3 : 2)
+                + " user=" + property(connection, "user") + " redir=" + TrackingCommands.redirect(connection) + " resp="
+                + (session.version3() ? 3 : 2)
                 + " lib-name=" + session.libraryName() + " lib-ver=" + session.libraryVersion() + "\n";
     }
 

@@ -81,6 +81,10 @@ final class CommandDispatcher {
             discard(accepted, Errors.text(e));
             refuse(request, arguments, Errors.problem(e), Errors.text(e));
         }
+        TrackingClient tracking = connection.tracking();
+        if (tracking != null && command != null) {
+            tracking.dispatched(command);
+        }
     }
 
     private void refuse(Request request, Arguments arguments, @Nullable Problem problem, String error) {

@@ -144,6 +144,8 @@ final class ConnectionCommands {
     static void client(RespConnection connection, Request request, Arguments arguments) {
         if (Clients.concernsOthers(arguments)) {
             Clients.ask(connection, request, arguments);
+        } else if (TrackingCommands.turnsOn(arguments)) {
+            TrackingCommands.turnOn(connection, request, arguments);
         } else {
             connection.plans().run(request, thisClient(connection, arguments));
         }
@@ -176,6 +178,7 @@ final class ConnectionCommands {
             }
             case "KILL", "UNBLOCK" ->
                 throw new CommandException("ERR CLIENT " + subcommand + " cannot be part of a transaction");
+            case "TRACKING", "TRACKINGINFO", "CACHING", "GETREDIR" -> TrackingCommands.plan(connection, arguments);
             case "REPLY" -> reply(session, arguments);
             default -> { // NO-EVICT and NO-TOUCH.
                 if (!arguments.is(2, "ON") && !arguments.is(2, "OFF")) {

@@ -27,8 +27,12 @@ final class Help {
             """,
             "client",
             """
+            CACHING YES|NO
+                Track the keys of the next command despite OPTIN, or leave them out despite OPTOUT.
             GETNAME
                 Show the name of this connection.
+            GETREDIR
+                Show which connection gets the invalidations: 0 for this one, and -1 without tracking.
             ID
                 Show the id of this connection.
             INFO
@@ -47,6 +51,10 @@ final class Help {
                 Record the client's library for LIST.
             SETNAME <name>
                 Name this connection.
+            TRACKING ON [BCAST [PREFIX <prefix>] ... | OPTIN | OPTOUT] [NOLOOP] [REDIRECT <id>] | TRACKING OFF
+                Send an invalidation when a key changes that this connection has read, or that has a prefix.
+            TRACKINGINFO
+                Show the options of TRACKING.
             UNBLOCK <id> [TIMEOUT|ERROR]
                 End the blocking command of a connection.
             """,

@@ -75,7 +75,9 @@ class PipedCommand extends RespConnection.Reply {
 
         this.watched = watched;
         boolean isRead = watched.isEmpty() && direct.onlyReads();
-        this.consistency = isRead && connection.session().readsOwnCopy() ? Consistency.STALE : Consistency.LINEARIZABLE;
+        // A stale replica of a shard could return a value whose invalidation has passed.
+        boolean mayBeStale = isRead && connection.session().readsOwnCopy() && connection.tracking() == null;
+        this.consistency = mayBeStale ? Consistency.STALE : Consistency.LINEARIZABLE;
         this.onlyReads = isRead || (!caller.has(Permission.WRITE) && !namesChanges(direct));
         this.direct = onlyReads && !watched.isEmpty() ? ifUnchanged(direct, watched) : direct;
         this.submitted = this.direct;

@@ -98,6 +98,10 @@ final class PlanRunner {
                 direct,
                 watched,
                 connection.reader().takeLease());
+        TrackingClient tracking = connection.tracking();
+        if (tracking != null) {
+            tracking.runs(command);
+        }
         waiting.add(command);
         connection.enqueue(command);
     }

@@ -54,6 +54,13 @@ final class RespConnection extends Connection {
     /** Null until the client subscribes or unsubscribes. */
     private @Nullable SubscribedClient subscriber;
 
+    /** Null unless the client has turned tracking on. */
+    private @Nullable TrackingClient tracking;
+
+    // The memory of output that waits for a reply.
+    private long heldMessageBytes;
+    private long heldInvalidationBytes;
+
     /** Replies that are not written yet, so that many small ones need one buffer; or null. */
     private @Nullable ByteBuf gathered;
 
@@ -149,8 +156,32 @@ final class RespConnection extends Connection {
         return subscriber == null ? 0 : subscriber.count(kind);
     }
 
-    /** Ends all subscriptions, and {@code MONITOR}, without a reply. */
+    @Nullable
+    TrackingClient tracking() {
+        return tracking;
+    }
+
+    void setTracking(@Nullable TrackingClient client) {
+        tracking = client;
+    }
+
+    /** Counts messages that are not written yet, in place of an earlier amount. */
+    void holdMessages(long bytes) {
+        heldMessageBytes = bytes;
+        holdOutput(heldMessageBytes + heldInvalidationBytes);
+    }
+
+    /** The same for invalidations. */
+    void holdInvalidations(long bytes) {
+        heldInvalidationBytes = bytes;
+        holdOutput(heldMessageBytes + heldInvalidationBytes);
+    }
+
+    /** Ends all subscriptions, {@code MONITOR} and tracking, without a reply. */
     void unsubscribe() {
+        if (tracking != null) {
+            tracking.close();
+        }
         server.monitors().remove(this);
         if (subscriber != null) {
             subscriber.close();
@@ -319,6 +350,9 @@ final class RespConnection extends Connection {
         } else if (subscriber != null) {
             subscriber.replied();
         }
+        if (tracking != null) {
+            tracking.replied(answer);
+        }
     }
 
     private void write(Reply reply, @Nullable Problem problem) {
@@ -389,6 +423,9 @@ final class RespConnection extends Connection {
         }
         if (subscriber != null) {
             subscriber.tick(now);
+        }
+        if (tracking != null) {
+            tracking.tick();
         }
         backlog.trim();
         // A client that does not log in is closed, even if it sends commands.

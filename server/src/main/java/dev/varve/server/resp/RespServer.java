@@ -20,7 +20,9 @@ import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
 import java.util.HexFormat;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.SplittableRandom;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.random.RandomGenerator;
@@ -222,6 +224,11 @@ final class RespServer extends PortContext {
 
     SlowLog slowLog() {
         return loops.network().traffic().slow();
+    }
+
+    /** See {@link Clients#find}. */
+    CompletionStage<Optional<RespConnection>> connection(long id, String login) {
+        return Clients.find(loops, id, login);
     }
 
     Monitors monitors() {

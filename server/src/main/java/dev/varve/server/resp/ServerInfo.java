@@ -167,7 +167,7 @@ final class ServerInfo {
                 "maxclients:" + server.connectionsMax(),
                 "blocked_clients:" + server.services().waits().waiters().count(),
                 "pubsub_clients:" + server.services().waits().channels().subscribers(),
-                "tracking_clients:0",
+                "tracking_clients:" + server.services().waits().tracking().count(),
                 "total_blocking_keys:" + server.blockingKeys().count(),
                 "total_blocking_keys_on_nokey:" + server.keysOfBlockedGroups().count());
     }

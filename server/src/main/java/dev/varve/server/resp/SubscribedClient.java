@@ -197,7 +197,7 @@ final class SubscribedClient implements Subscriber {
 
     private void setHeldBytes(long bytes) {
         heldBytes = bytes;
-        connection.holdOutput(bytes);
+        connection.holdMessages(bytes);
     }
 
     @Override

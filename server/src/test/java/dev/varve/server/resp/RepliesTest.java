@@ -96,7 +96,7 @@ class RepliesTest {
             COMMAND INFO get none = *2 *10 $3 get :2 *2 +readonly +fast :1 :1 :1...
             COMMAND INFO none = *1 $-1 | COMMAND DOCS get = *0
             CONFIG SET notify-keyspace-events Ex = +OK | CONFIG GET notify* = *2 $22 notify-keyspace-events $4 gxKE
-            CLIENT TRACKING ON = -ERR unknown subcommand 'TRACKING'. Try CLIENT HELP.
+            CLIENT TRACKING ON = +OK | CLIENT GETREDIR = :0 | CLIENT TRACKING OFF = +OK
             CLUSTER SLOTS = -ERR This instance has cluster support disabled
             CLIENT MAINT_NOTIFICATIONS ON = -ERR unknown subcommand 'MAINT_NOTIFICATIONS'. Try CLIENT HELP.
             CLIENT SETINFO LIB-NAME jedis = +OK | CLIENT SETINFO LIB-VER 8 = +OK

@@ -130,7 +130,10 @@ public final class Channels implements AutoCloseable {
         boolean open = kind == SubscriptionKind.PATTERN
                 || (kind == SubscriptionKind.CHANNEL
                         && name.length > 0
-                        && (name[0] == '+' || name[0] == '-' || Names.of(name).startsWith(Topics.NOTIFIED)));
+                        && (name[0] == '+'
+                                || name[0] == '-'
+                                || Names.of(name).startsWith(Topics.NOTIFIED)
+                                || Names.of(name).equals(Tracking.CHANNEL)));
         if (!open && !mayRead(caller, name)) {
             caller.require(Permission.READ, name);
         }

@@ -87,7 +87,7 @@ final class EventRouter implements WriteVisitor {
     }
 
     private List<Message> notifications(byte[] key, boolean expired) {
-        Database database = databaseOf(key);
+        Database database = Database.ofKey(key, databases);
         byte[] name = database.name(key);
         String event = expired ? "expired" : "del";
         byte[] keyspace = Names.bytes("__keyspace@" + database.number() + "__:" + Names.of(name));
@@ -97,16 +97,6 @@ final class EventRouter implements WriteVisitor {
                         Message.notification(keyevent, name, key))
                 .filter(message -> message.channel().length <= Publishing.CHANNEL_BYTES_MAX)
                 .toList();
-    }
-
-    private Database databaseOf(byte[] key) {
-        String text = Names.of(key);
-        for (int number = 1; number < databases && text.startsWith(Database.PREFIX); number++) {
-            if (text.startsWith(number + "/", Database.PREFIX.length())) {
-                return Database.of(number);
-            }
-        }
-        return Database.FIRST;
     }
 
     @Override

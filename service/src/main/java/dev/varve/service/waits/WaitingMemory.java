@@ -48,6 +48,11 @@ public final class WaitingMemory {
         requests.release(tenant, bytes);
     }
 
+    /** What the waits of one tenant may take. */
+    long capacityBytes() {
+        return waits.capacity();
+    }
+
     /** The memory that is reserved now. */
     public long heldBytes() {
         return waits.used();

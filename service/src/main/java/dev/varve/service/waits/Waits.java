@@ -5,8 +5,8 @@ import dev.varve.service.LocalKeys;
 import dev.varve.service.admin.Questions;
 import dev.varve.service.feeds.ShardLogs;
 
-/** The blocked commands and the subscribers of a node, and the memory that they share. */
-public record Waits(Waiters waiters, Channels channels, ChannelCensus census, WaitingMemory memory)
+/** The blocked commands, the subscribers and the caching clients of a node, and the memory that they share. */
+public record Waits(Waiters waiters, Channels channels, ChannelCensus census, Tracking tracking, WaitingMemory memory)
         implements AutoCloseable {
 
     /**
@@ -18,12 +18,14 @@ public record Waits(Waiters waiters, Channels channels, ChannelCensus census, Wa
         Channels channels = new Channels(logs, memory, databases);
         ChannelCensus census = ChannelCensus.of(channels, questions, logs.pool(), logs::nanos);
         LocalKeys keys = new LocalKeys(logs.served(), logs.pool(), audit);
-        return new Waits(new Waiters(logs, keys, memory), channels, census, memory);
+        return new Waits(
+                new Waiters(logs, keys, memory), channels, census, new Tracking(logs, memory, databases), memory);
     }
 
     @Override
     public void close() {
         waiters.close();
         channels.close();
+        tracking.close();
     }
 }

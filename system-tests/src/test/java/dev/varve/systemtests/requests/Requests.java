@@ -36,6 +36,11 @@ final class Requests {
             LOGIN client reply on
             LOGIN client no-evict on
             LOGIN client no-touch on
+            LOGIN client tracking on optin
+            LOGIN client caching yes
+            LOGIN client trackinginfo
+            LOGIN client getredir
+            LOGIN client tracking off
             LOGIN command
             LOGIN command count
             LOGIN command docs <$text>

@@ -1,0 +1,184 @@
+package dev.varve.server.resp;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+
+/** Client-side caching on one server. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class TrackingTest extends WaitingFixture {
+
+    private static final String ALL = ">2 invalidate _";
+
+    private static RedisSocket tracking(RedisSocket client, String options) throws IOException {
+        call(client, "HELLO 3");
+        assertThat(call(client, ("CLIENT TRACKING ON " + options).strip())).isEqualTo("+OK");
+        return client;
+    }
+
+    private static String invalidation(String key) {
+        return ">2 invalidate *1 " + key;
+    }
+
+    @Test
+    void eachKindOfChangeInvalidatesAReadKeyOnce() throws Exception {
+        RedisSocket client = tracking(connect(), "");
+        call(other, "HSET hash f 1");
+        call(other, "SELECT 3");
+        call(other, "SET late 1");
+        call(other, "SELECT 0");
+        RedisSocket fresh = tracking(connect(), "");
+        for (String line : List.of("MGET a http", "HGET hash f", "SELECT 3", "GET late")) {
+            call(fresh, line);
+        }
+
+        for (String line :
+                List.of("SET unread 1", "SET a 1", "SET a 2", "HSET hash f 2", "PEXPIRE @redis-db/3/late 1")) {
+            call(other, line);
+        }
+        for (String key : List.of("a", "hash", "late")) {
+            assertThat(next(fresh)).isEqualTo(invalidation(key));
+        }
+        http("PUT", "/v1/key?key=http", "1");
+        assertThat(next(fresh)).isEqualTo(invalidation("http"));
+        call(other, "FLUSHALL");
+        assertThat(next(fresh)).isEqualTo(ALL);
+        assertThat(next(client)).isEqualTo(ALL);
+    }
+
+    @Test
+    void aRangeDeleteEmptiesOnlyTheCachesThatItConcerns() throws Exception {
+        RedisSocket inside = tracking(connect(), "");
+        RedisSocket outside = tracking(connect(), "");
+        call(inside, "GET app/k");
+        call(outside, "GET k");
+
+        http("DELETE", "/v1/keys?prefix=app/", "");
+        call(other, "SET k 1");
+
+        assertThat(next(inside)).isEqualTo(ALL);
+        assertThat(next(outside)).isEqualTo(invalidation("k"));
+    }
+
+    @Test
+    void anOwnWriteIsInvalidatedBeforeTheNextReply() throws Exception {
+        RedisSocket client = tracking(connect(), "");
+        call(client, "GET k");
+
+        send(client, "SET k 1", "PING");
+
+        for (String reply : List.of("+OK", invalidation("k"), "+PONG")) {
+            assertThat(next(client)).isEqualTo(reply);
+        }
+    }
+
+    @Test
+    void anInvalidationWaitsForTheReplyThatItConcerns() throws Exception {
+        RedisSocket client = tracking(connect(), "");
+        RedisSocket witness = tracking(connect(), "");
+        call(witness, "GET k");
+
+        client.send(List.of("EVAL_RO", "redis.call('get', KEYS[1]) while true do end", "1", "k"));
+        until("it has begun", () -> call(other, "CLIENT LIST").contains("cmd=eval_ro"));
+        call(other, "SET k 1");
+        assertThat(next(witness)).isEqualTo(invalidation("k"));
+        until("it is killed", () -> call(other, "SCRIPT KILL").equals("+OK"));
+
+        assertThat(next(client)).startsWith("-ERR Script killed");
+        assertThat(next(client)).isEqualTo(invalidation("k"));
+    }
+
+    @Test
+    void optInAndOptOutConcernTheNextCommandOrTransaction() throws Exception {
+        RedisSocket in = tracking(connect(), "OPTIN");
+        RedisSocket out = tracking(connect(), "OPTOUT");
+        for (String line : List.of("GET a", "CLIENT CACHING YES", "MULTI", "PTTL c", "EXEC", "GET b")) {
+            call(in, line);
+        }
+        for (String line : List.of("CLIENT CACHING NO", "MGET a b", "GET c")) {
+            call(out, line);
+        }
+
+        for (String key : List.of("a", "b", "c")) {
+            call(other, "SET " + key + " 1");
+        }
+
+        assertThat(next(in)).isEqualTo(invalidation("c"));
+        assertThat(next(out)).isEqualTo(invalidation("c"));
+    }
+
+    @Test
+    void aUserLearnsOnlyOfKeysThatItMayRead() throws Exception {
+        RedisSocket broadcast = tracking(connectAs("app", "{'read':'app/'}"), "BCAST PREFIX a PREFIX s");
+        RedisSocket reading = tracking(connectAs("web", "{'read':'app/'}"), "");
+        assertThat(call(reading, "GET secret")).startsWith("-NOPERM");
+        call(reading, "GET app/k");
+
+        call(other, "SET secret 1");
+        call(other, "SET app/k 1");
+        call(other, "SET app/k 2");
+
+        assertThat(next(reading)).isEqualTo(invalidation("app/k"));
+        assertThat(List.of(next(broadcast), next(broadcast))).containsOnly(invalidation("app/k"));
+        grant("app", "{'read':'other/'}");
+        assertThat(next(broadcast)).isEqualTo(ALL);
+    }
+
+    @Test
+    void invalidationsAreRedirectedOnlyToTheSameUser() throws Exception {
+        RedisSocket target = connectAs("pool", "{'read':'app/'}");
+        RedisSocket client = connectAs("pool", "{'read':'app/'}");
+        String id = call(target, "CLIENT ID").substring(1);
+        assertThat(call(target, "SUBSCRIBE __redis__:invalidate")).endsWith(":1");
+        assertThat(call(other, "CLIENT TRACKING ON REDIRECT " + id)).endsWith("does not exist");
+        tracking(client, "REDIRECT " + id);
+        call(client, "MGET app/a app/b");
+
+        call(other, "SET app/a 1");
+        assertThat(next(target)).isEqualTo("*3 message __redis__:invalidate *1 app/a");
+        assertThat(call(other, "CLIENT KILL ID " + id)).isEqualTo(":1");
+        call(other, "SET app/b 1");
+
+        assertThat(next(client)).isEqualTo(">2 tracking-redir-broken :" + id);
+        assertThat(call(client, "CLIENT TRACKINGINFO")).contains("on broken_redirect redirect :" + id);
+    }
+
+    @Test
+    void aFullTableInvalidatesTheOldestKeysOfTheGreediestUser() throws Exception {
+        RedisSocket modest = tracking(connectAs("modest", "{'read':''}"), "");
+        RedisSocket greedy = tracking(connectAs("greedy", "{'read':''}"), "");
+        call(modest, "GET mine");
+        String padding = "x".repeat(4000);
+
+        String reply = ":0";
+        for (int i = 0; reply.equals(":0"); i++) {
+            assertThat(i).isLessThan(1000); // The table has at most 4 MiB.
+            reply = call(greedy, "EXISTS " + i + padding);
+        }
+
+        assertThat(reply).isEqualTo(invalidation(0 + padding));
+        assertThat(call(modest, "PING")).isEqualTo("+PONG");
+    }
+
+    @Test
+    void wrongOptionsAreRefusedAndResetEndsTracking() throws Exception {
+        RedisSocket client = tracking(connect(), "BCAST PREFIX ab NOLOOP");
+
+        assertThat(call(client, "CLIENT TRACKING ON")).startsWith("-ERR You can't switch BCAST mode");
+        assertThat(call(client, "CLIENT TRACKING ON BCAST PREFIX a"))
+                .contains("'a' overlaps with an existing prefix 'ab'");
+        assertThat(call(client, "CLIENT TRACKING ON BCAST PREFIX " + "p".repeat(257)))
+                .contains("the limit is 256");
+        assertThat(call(client, "CLIENT TRACKING ON BCAST" + " PREFIX p".repeat(128)))
+                .contains("the limit is 128");
+        assertThat(call(client, "CLIENT TRACKING ON BCAST PREFIX")).isEqualTo("-ERR syntax error");
+        assertThat(call(client, "CLIENT CACHING YES")).endsWith("in OPTIN mode.");
+        assertThat(call(client, "CLIENT TRACKINGINFO"))
+                .isEqualTo("%3 flags ~3 on bcast noloop redirect :0 prefixes *1 ab");
+        call(client, "RESET");
+        assertThat(call(client, "CLIENT GETREDIR")).isEqualTo(":-1");
+    }
+}

@@ -1,0 +1,356 @@
+package dev.varve.service.waits;
+
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.redis.Database;
+import dev.varve.service.Caller;
+import dev.varve.service.ServiceException;
+import dev.varve.service.feeds.Interest;
+import dev.varve.service.feeds.ShardLogs;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.WriteVisitor;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.SequencedSet;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The keys that the clients of a node cache. It follows the log, so it reports a write on any node and by any protocol.
+ * A key is tracked <em>before</em> it is read. So a write that the read misses finds the key here. Thread-safe.
+ *
+ * <p>The keys take at most half of the {@link WaitingMemory}. Beyond that, the tenant with the most loses old ones,
+ * which are reported as changed.
+ */
+public final class Tracking implements AutoCloseable {
+
+    /** The channel on which clients of RESP2 get their invalidations. Every user may subscribe to it. */
+    public static final String CHANNEL = "__redis__:invalidate";
+
+    /** A written key is looked up once for each length of prefixes. */
+    public static final int PREFIX_BYTES_MAX = 256;
+
+    /** The memory of a client's key or prefix besides its name. */
+    private static final int ENTRY_BYTES = 256;
+
+    /** Receives what a client must drop. It is called on any thread, under a lock, and must not block. */
+    public interface Cache {
+
+        /** A key has changed, or is not tracked any more. It has the name that the store gives it. */
+        void changed(byte[] key);
+
+        void allChanged();
+
+        /** This node may have missed a change. Nothing is tracked any more. */
+        void lost(String reason);
+    }
+
+    private final WaitingMemory memory;
+    private final int databases;
+    private final LogFollower follower;
+    private final FairBudget keyBytes = new FairBudget(Long.MAX_VALUE, 0);
+
+    // The monitor of this object guards the following fields, and those of the trackers.
+    private final Set<Tracker> trackers = new LinkedHashSet<>();
+    private final NavigableMap<String, Set<Tracker>> byKey = new TreeMap<>();
+    private final Map<String, Set<Tracker>> byPrefix = new HashMap<>();
+    private final int[] prefixesOfLength = new int[PREFIX_BYTES_MAX + 1];
+
+    /** The trackers that have keys. */
+    private final Map<Tenant, SequencedSet<Tracker>> byTenant = new HashMap<>();
+
+    private volatile int count;
+
+    /** @param databases the number of Redis databases. A prefix applies to the names in each of them */
+    Tracking(ShardLogs logs, WaitingMemory memory, int databases) {
+        this.memory = memory;
+        this.databases = databases;
+        this.follower = new LogFollower("varve-tracking", logs, Interest.Kind.KEYS, new Changes());
+    }
+
+    /** The number of clients with a tracker. */
+    public int count() {
+        return count;
+    }
+
+    /** Creates the tracker of a client, which must be {@linkplain Tracker#start started} and closed. */
+    public Tracker open(Caller caller, Cache cache) {
+        return new Tracker(caller, cache);
+    }
+
+    @Override
+    public void close() {
+        follower.close();
+    }
+
+    private static long bytes(String name) {
+        return ENTRY_BYTES + 2L * name.length();
+    }
+
+    private static <T> void remove(Map<T, ? extends Set<Tracker>> index, T key, Tracker tracker) {
+        Set<Tracker> all = index.get(key);
+        if (all != null && all.remove(tracker) && all.isEmpty()) {
+            index.remove(key);
+        }
+    }
+
+    /** Passes the trackers of each prefix that the name of a key has. */
+    private void withPrefixOf(byte[] key, Consumer<Set<Tracker>> receiver) {
+        String name = Names.of(Database.ofKey(key, databases).name(key));
+        for (int length = 0; length <= Math.min(name.length(), PREFIX_BYTES_MAX); length++) {
+            Set<Tracker> found = prefixesOfLength[length] == 0 ? null : byPrefix.get(name.substring(0, length));
+            if (found != null) {
+                receiver.accept(found);
+            }
+        }
+    }
+
+    /** The keys or the prefixes of one client. It learns only of keys that its user may read. */
+    public final class Tracker {
+        private final Cache cache;
+        private final Tenant tenant;
+        private Caller caller;
+
+        /** The least recently read one is the first. */
+        private SequencedSet<String> keys = new LinkedHashSet<>();
+
+        private final List<String> prefixes = new ArrayList<>(0);
+        private boolean closed;
+
+        private Tracker(Caller caller, Cache cache) {
+            this.caller = caller;
+            this.tenant = caller.tenant();
+            this.cache = cache;
+        }
+
+        /** Starts to follow all keys. The callback gets null or the failure, on any thread. */
+        public void start(long withinNanos, Consumer<@Nullable ServiceException> then) {
+            follower.whenCurrent(() -> List.of(KeyRange.all()), withinNanos, failure -> {
+                synchronized (Tracking.this) {
+                    if (failure == null && !closed) {
+                        trackers.add(this);
+                        count = trackers.size();
+                    }
+                }
+                then.accept(failure);
+            });
+        }
+
+        /** Sets the user. Other rights empty the cache, since its keys may not be reported any more. */
+        public void setCaller(Caller present) {
+            synchronized (Tracking.this) {
+                if (!present.user().rights().equals(caller.user().rights())) {
+                    flush();
+                }
+                caller = present;
+            }
+        }
+
+        /** Reports all keys whose names have these prefixes, of which none may begin with another one. */
+        public void addPrefixes(List<String> added) {
+            synchronized (Tracking.this) {
+                if (closed) {
+                    return;
+                }
+                memory.hold(tenant, added.stream().mapToLong(Tracking::bytes).sum());
+                for (String prefix : added) {
+                    prefixes.add(prefix);
+                    prefixesOfLength[prefix.length()]++;
+                    byPrefix.computeIfAbsent(prefix, _ -> new HashSet<>(2)).add(this);
+                }
+            }
+        }
+
+        /** Reports the next change of a key, which the client is about to read. */
+        public void track(byte[] key) {
+            String name = Names.of(key);
+            synchronized (Tracking.this) {
+                if (closed || !caller.mayReadUnder(key)) {
+                    return;
+                } else if (!keys.contains(name)) {
+                    if (!reserve(bytes(name))) {
+                        cache.changed(key);
+                        return;
+                    }
+                    byKey.computeIfAbsent(name, _ -> new HashSet<>(2)).add(this);
+                    byTenant.computeIfAbsent(tenant, _ -> new LinkedHashSet<>()).add(this);
+                }
+                keys.addLast(name);
+            }
+        }
+
+        private boolean reserve(long bytes) {
+            while (keyBytes.used() + bytes > memory.capacityBytes() / 2) {
+                if (!evict(keyBytes.heaviest())) {
+                    return false;
+                }
+            }
+            try {
+                memory.hold(tenant, bytes);
+            } catch (ServiceException full) { // Subscriptions or requests need the memory.
+                return false;
+            }
+            keyBytes.charge(tenant, bytes);
+            return true;
+        }
+
+        /** Drops the oldest key of one of a tenant's clients, which take turns. */
+        private boolean evict(@Nullable Tenant heaviest) {
+            SequencedSet<Tracker> own = heaviest == null ? null : byTenant.get(heaviest);
+            if (own == null) {
+                return false;
+            }
+            Tracker victim = own.getFirst();
+            String name = victim.keys.getFirst();
+            own.addLast(victim);
+            victim.drop(name);
+            victim.cache.changed(Names.bytes(name));
+            return true;
+        }
+
+        /** Returns whether the client may have cached a key that it is about to write, and stops tracking the key. */
+        public boolean forget(byte[] key) {
+            synchronized (Tracking.this) {
+                if (prefixes.isEmpty()) {
+                    return drop(Names.of(key));
+                }
+                List<Set<Tracker>> found = new ArrayList<>();
+                withPrefixOf(key, found::add);
+                return found.stream().anyMatch(all -> all.contains(this));
+            }
+        }
+
+        private boolean drop(String name) {
+            if (!keys.remove(name)) {
+                return false;
+            }
+            remove(byKey, name, this);
+            keyBytes.release(tenant, bytes(name));
+            memory.release(tenant, bytes(name));
+            if (keys.isEmpty()) {
+                keys = new LinkedHashSet<>(); // A set never shrinks its table.
+                remove(byTenant, tenant, this);
+            }
+            return true;
+        }
+
+        private void flush() {
+            List.copyOf(keys).forEach(this::drop);
+            cache.allChanged();
+        }
+
+        public void close() {
+            synchronized (Tracking.this) {
+                closed = true;
+                List.copyOf(keys).forEach(this::drop);
+                for (String prefix : prefixes) {
+                    prefixesOfLength[prefix.length()]--;
+                    remove(byPrefix, prefix, this);
+                    memory.release(tenant, bytes(prefix));
+                }
+                prefixes.clear();
+                trackers.remove(this);
+                count = trackers.size();
+            }
+        }
+    }
+
+    /** Connects the log with the trackers. */
+    private final class Changes implements LogFollower.Listener, WriteVisitor {
+
+        @Override
+        public void put(byte[] key, boolean isHead, Supplier<byte[]> value) {
+            changed(key);
+        }
+
+        @Override
+        public void delete(byte[] key, boolean expired) {
+            changed(key);
+        }
+
+        private void changed(byte[] key) {
+            String name = Names.of(key);
+            synchronized (Tracking.this) {
+                for (Tracker tracker : List.copyOf(byKey.getOrDefault(name, Set.of()))) {
+                    tracker.drop(name);
+                    tracker.cache.changed(key);
+                }
+                if (!byPrefix.isEmpty()) {
+                    withPrefixOf(
+                            key,
+                            all -> all.stream()
+                                    .filter(tracker -> tracker.caller.mayReadUnder(key))
+                                    .forEach(tracker -> tracker.cache.changed(key)));
+                }
+            }
+        }
+
+        /** The log does not name the deleted keys. So it empties each cache that may have one. */
+        @Override
+        public void deleteRange(KeyRange range) {
+            String start = range.start() == null ? "" : Names.of(range.start());
+            byte[] end = range.end();
+            synchronized (Tracking.this) {
+                Set<Tracker> concerned = new HashSet<>(start.isEmpty() && end == null ? trackers : Set.of());
+                if (!range.isEmpty()) {
+                    (end == null ? byKey.tailMap(start) : byKey.subMap(start, Names.of(end)))
+                            .values()
+                            .forEach(concerned::addAll);
+                    trackers.stream()
+                            .filter(tracker -> !tracker.prefixes.isEmpty())
+                            .forEach(concerned::add);
+                }
+                concerned.forEach(Tracker::flush);
+            }
+        }
+
+        @Override
+        public void message(byte[] channel, boolean sharded, Supplier<byte[]> message) {}
+
+        @Override
+        public WriteVisitor visitor() {
+            return this;
+        }
+
+        @Override
+        public boolean hasClients() {
+            return count > 0;
+        }
+
+        @Override
+        public Stream<KeyRange> keys() {
+            return count > 0 ? Stream.of(KeyRange.all()) : Stream.empty();
+        }
+
+        @Override
+        public void skipped(KeyRange keys) {
+            loseAll("this node has skipped a part of the log");
+        }
+
+        @Override
+        public void cutOff(KeyRange keys, ServiceException failure) {
+            loseAll(String.valueOf(failure.getMessage()));
+        }
+
+        private void loseAll(String reason) {
+            synchronized (Tracking.this) {
+                for (Tracker tracker : List.copyOf(trackers)) {
+                    tracker.close();
+                    tracker.cache.lost(reason);
+                }
+            }
+        }
+
+        @Override
+        public void roundEnded() {}
+    }
+}
