@@ -77,7 +77,10 @@ class RedisFunctionsClusterTest {
 
     private void check(List<String> nodes) {
         for (String node : nodes) {
-            assertThat(call(node, "FCALL", "set", "2", "a", "z", node)).as(node).isEqualTo(":" + version);
+            // A load does not wait for a shard that takes more than two seconds.
+            ShardedCluster.until(
+                    node + " calls the last version",
+                    () -> call(node, "FCALL", "set", "2", "a", "z", node).equals(":" + version));
             assertThat(call(node, "FCALL", "get", "2", "z", "a")).isEqualTo("*2 " + node + " " + node);
             assertThat(call(node, "FCALL_RO", "get", "2", "z", "z")).isEqualTo("*2 " + node + " " + node);
             ShardedCluster.until(node + " names the leader first, and then the running nodes", () -> {

@@ -29,7 +29,7 @@ public final class WaitMetrics {
         }
         gauges.add(new Gauge(
                 "varve_redis_waiting_bytes",
-                "Memory of blocked commands and subscriptions.",
+                "Memory of blocked commands, subscriptions and tracked keys.",
                 waits.memory()::heldBytes));
         return gauges;
     }
