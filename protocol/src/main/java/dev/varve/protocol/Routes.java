@@ -73,6 +73,12 @@ public final class Routes {
     public static final String SHARDS_MOVE = "/v1/shards/move";
     public static final String SHARDS_CANCEL = "/v1/shards/cancel";
 
+    /** The settings of the balancer. */
+    public static final String SHARDS_BALANCER = "/v1/shards/balancer";
+
+    /** The nodes that the balancer empties. */
+    public static final String SHARDS_DRAINED = "/v1/shards/drained";
+
     /** The prefixes inside which no shard is split. */
     public static final String SHARDS_KEPT = "/v1/shards/kept";
 

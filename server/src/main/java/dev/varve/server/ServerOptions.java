@@ -49,6 +49,8 @@ import org.jspecify.annotations.Nullable;
  *     Requests are served meanwhile. Has no effect with one processor or a heap below 128 MiB. Default: false
  * @param maxLevel the highest level to which requests may raise the store or the cluster, so that older versions can
  *     still open the data. Default: no limit
+ * @param zone the place whose machines may fail together, such as a rack. The replicas of a shard get different ones.
+ *     Default: empty, for none
  */
 public record ServerOptions(
         Path data,
@@ -73,7 +75,8 @@ public record ServerOptions(
         @Nullable FirstAdministrator firstAdministrator,
         boolean closedWithoutUsers,
         boolean warmUp,
-        int maxLevel) {
+        int maxLevel,
+        String zone) {
 
     private static final int THREADS_MAX = 1024;
     private static final long REQUEST_MEMORY_BYTES_MIN = 32L << 20;
@@ -125,6 +128,9 @@ public record ServerOptions(
         bounds("readThreads", readThreads, 1, THREADS_MAX);
         bounds("maxQueuedReads", maxQueuedReads, 1, 1_000_000);
         bounds("requestMemoryBytes", requestMemoryBytes, largestBodyBytes(store), 1L << 40);
+        if (!zone.matches("[A-Za-z0-9._-]{0,253}")) {
+            throw new IllegalArgumentException("--zone must have at most 253 letters, digits, '-', '_' or '.'");
+        }
         if (maxLevel < 0) {
             throw new IllegalArgumentException("--max-level is " + maxLevel + ", but must be at least 0");
         }
@@ -212,6 +218,7 @@ public record ServerOptions(
         private boolean closedWithoutUsers;
         private boolean warmUp;
         private int maxLevel = Integer.MAX_VALUE;
+        private String zone = "";
 
         private Builder(Path data) {
             this.data = data;
@@ -344,6 +351,12 @@ public record ServerOptions(
             return this;
         }
 
+        @CanIgnoreReturnValue
+        public Builder zone(String name) {
+            zone = name;
+            return this;
+        }
+
         /**
          * The options.
          *
@@ -378,7 +391,8 @@ public record ServerOptions(
                     firstAdministrator,
                     closedWithoutUsers || firstAdministrator != null,
                     warmUp,
-                    maxLevel);
+                    maxLevel,
+                    zone);
         }
     }
 }

@@ -143,8 +143,8 @@ public final class VarveServer implements AutoCloseable {
             var _ = http.accepting().thenRun(onLive);
             certificates.start();
             Environment ofStore = ReservingFileSystem.in(environment, ports.loops()::makeRoomForFile);
-            Consumer<ShardHost> shards = host ->
-                    Shards.install(host, ofStore, sharedReads, options.readThreads(), shardWaits, journal.events());
+            Consumer<ShardHost> shards = host -> Shards.install(
+                    host, ofStore, sharedReads, options.readThreads(), shardWaits, options.zone(), journal.events());
             served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting, shards);
             everySecond(ports.loops(), served, levels);
             boolean warmsUp = WarmUp.isWanted(options);

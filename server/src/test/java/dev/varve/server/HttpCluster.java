@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
@@ -31,7 +32,7 @@ final class HttpCluster implements AutoCloseable {
     private final UnaryOperator<ServerOptions.Builder> options;
     private final long logRetentionBytes;
     private final Map<String, ClusterSettings.Address> raft = new LinkedHashMap<>();
-    private final Map<String, InetSocketAddress> http = new LinkedHashMap<>();
+    private final Map<String, InetSocketAddress> http = new ConcurrentHashMap<>();
     private final Map<String, VarveServer> running = new LinkedHashMap<>();
     private Function<String, Environment> environments = node -> Environment.system();
 
@@ -54,9 +55,14 @@ final class HttpCluster implements AutoCloseable {
         this.directory = directory;
         this.options = options;
         for (String node : nodes) {
-            raft.put(node, new ClusterSettings.Address("127.0.0.1", FreePort.find()));
-            http.put(node, new InetSocketAddress(InetAddress.getLoopbackAddress(), FreePort.find()));
+            prepare(node);
         }
+    }
+
+    /** Finds the ports of a node. The nodes that start from now on have it among their peers. */
+    void prepare(String node) throws IOException {
+        raft.put(node, new ClusterSettings.Address("127.0.0.1", FreePort.find()));
+        http.put(node, new InetSocketAddress(InetAddress.getLoopbackAddress(), FreePort.find()));
     }
 
     /** Gives each node that starts from now on its own files and clocks. */

@@ -59,7 +59,7 @@ class ShardRoutesTest {
         assertThat(refusal("POST /v1/shards/split?key=m").remedy()).contains("varve shards enable");
         assertThat(refusal("POST /v1/shards/enable").remedy()).contains("preview=true");
 
-        run("POST /v1/shards/enable?preview=true");
+        run("POST /v1/shards/enable?preview=true&paused=true");
         run("POST /v1/shards/split?key=app/m");
         run("POST /v1/shards/split?key=secret");
         spare = cluster.without(3);
@@ -167,6 +167,10 @@ class ShardRoutesTest {
                 "split?key=k&shard=1",
                 "split?shard=9",
                 "split?shard=x",
+                "balancer",
+                "balancer?rest=0",
+                "balancer?max_shard_bytes=1000",
+                "balancer?paused=maybe",
                 "move?shard=1",
                 "move?shard=0&to=a",
                 "move?shard=3&from=" + spare + "&to=nobody")) {

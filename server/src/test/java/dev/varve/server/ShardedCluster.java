@@ -94,6 +94,13 @@ public final class ShardedCluster implements AutoCloseable {
         running.add(node);
     }
 
+    /** Starts a further node, which an operator has added, and returns when it serves requests. */
+    public void join(String node) throws IOException {
+        servers.prepare(node);
+        start(node);
+        awaitReady(node);
+    }
+
     public void awaitReady(String node) {
         servers.awaitReady(node);
     }

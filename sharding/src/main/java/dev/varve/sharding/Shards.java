@@ -38,11 +38,12 @@ public final class Shards {
             Executor blocking,
             int threads,
             Executor waiting,
+            String zone,
             JobListener listener) {
         keeper.follow(host);
         ShardRouter router = new ShardRouter(this, host, environment.ticker(), waiting, threads);
         this.node = new Node(host, environment, blocking, router);
-        this.admin = ShardAdmin.start(host, keeper, environment, blocking, listener);
+        this.admin = ShardAdmin.start(host, keeper, environment, blocking, zone, listener);
     }
 
     /**
@@ -52,6 +53,7 @@ public final class Shards {
      * @param threads how many threads {@code blocking} has
      * @param waiting starts each task at once, on a thread that {@code blocking} does not need. Such tasks wait for
      *     other nodes
+     * @param zone that of the node, or empty
      */
     public static Shards install(
             ShardHost host,
@@ -59,15 +61,16 @@ public final class Shards {
             Executor blocking,
             int threads,
             Executor waiting,
+            String zone,
             JobListener listener) {
-        Shards shards = new Shards(host, environment, blocking, threads, waiting, listener);
+        Shards shards = new Shards(host, environment, blocking, threads, waiting, zone, listener);
         host.attach(shards);
         return shards;
     }
 
-    /** Like the other method, for an executor without a limit. Spanning writes then run one at a time. */
+    /** Like the other method, for an executor without a limit, and no zone. Spanning writes then run one at a time. */
     public static Shards install(ShardHost host, Environment environment, Executor blocking, JobListener listener) {
-        return install(host, environment, blocking, 1, blocking, listener);
+        return install(host, environment, blocking, 1, blocking, "", listener);
     }
 
     /** Returns what was {@linkplain #install installed} on a node. That of a single server is never sharded. */

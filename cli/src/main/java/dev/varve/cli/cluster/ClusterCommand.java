@@ -2,6 +2,7 @@ package dev.varve.cli.cluster;
 
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
+import dev.varve.cli.shards.DrainCommand;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -21,6 +22,7 @@ public final class ClusterCommand implements Callable<Integer> {
                 .addSubcommand(new ClusterStatusCommand(console))
                 .addSubcommand(new ClusterChange.Add(console))
                 .addSubcommand(new ClusterChange.Promote(console))
+                .addSubcommand(new DrainCommand(console))
                 .addSubcommand(new ClusterChange.Remove(console))
                 .addSubcommand(new ClusterChange.Transfer(console))
                 .addSubcommand(new ClusterVerifyCommand(console));

@@ -178,6 +178,13 @@ public final class ServeCommand implements Callable<Integer> {
     private long catchUpRate;
 
     @Option(
+            names = "--zone",
+            paramLabel = "NAME",
+            description =
+                    "The rack or availability zone of this node. With shards, the replicas of a shard are placed in different zones.")
+    private String zone = "";
+
+    @Option(
             names = "--rebuild",
             description = "For a cluster node whose files are too damaged to open: discard its store and fetch all data"
                     + " from the other nodes. Nothing is discarded before one of them answers.")
@@ -426,6 +433,7 @@ public final class ServeCommand implements Callable<Integer> {
                     .tls(certificate.files())
                     .insecure(insecure)
                     .maxLevel(maxLevel)
+                    .zone(zone)
                     .firstAdministrator(firstAdmin == null ? null : FirstAdminFile.read(firstAdmin, data))
                     .closedWithoutUsers(firstAdmin != null)
                     .warmUp(Boolean.getBoolean("varve.warm-up"));

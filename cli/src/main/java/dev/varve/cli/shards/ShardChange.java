@@ -90,6 +90,9 @@ abstract sealed class ShardChange implements Callable<Integer> {
         @Option(names = "--yes", description = "Do not ask before shards are enabled.")
         private boolean yes;
 
+        @Option(names = "--paused", description = "Start with a paused balancer, to split and move by hand.")
+        private boolean paused;
+
         Enable(Console console) {
             super(console);
         }
@@ -120,7 +123,7 @@ abstract sealed class ShardChange implements Callable<Integer> {
             if (!yes && !console.confirm("Enable shards?")) {
                 throw new Failure("Nothing was changed.");
             }
-            return shards.enable(replicas);
+            return shards.enable(replicas, paused);
         }
     }
 

@@ -36,6 +36,7 @@ public final class ShardClient {
     private static final int OK = 200;
     private static final long PAUSE_MILLIS = 200;
     private static final String SEE_LIST = " 'varve shards list' shows the state.";
+    private static final String NOT_SHOWN = "The change was accepted, but the list of shards does not show it";
     private static final String TOO_OLD = "The server is too old for shards. Upgrade all nodes to 0.4.0 or later.";
 
     private final VarveClient client;
@@ -88,9 +89,10 @@ public final class ShardClient {
         return ShardStatus.parse(page(client));
     }
 
-    Result enable(int replicas) throws IOException {
+    Result enable(int replicas, boolean paused) throws IOException {
         return run(new RequestTarget(Routes.SHARDS_ENABLE)
                 .with(QueryParameters.REPLICAS, Integer.toString(replicas))
+                .with(QueryParameters.PAUSED, paused ? "true" : null)
                 .with(QueryParameters.PREVIEW, "true"));
     }
 
@@ -125,9 +127,54 @@ public final class ShardClient {
         send(kept ? "PUT" : "DELETE", new RequestTarget(Routes.SHARDS_KEPT).with(QueryParameters.PREFIX, prefix));
         ShownKey shown = ShownKey.shortened(prefix);
         // Long prefixes can look alike in the list.
-        await(
-                "The change was accepted, but the list of shards does not show it",
-                status -> status.kept().contains(shown) == kept || (!kept && shown.isCut()));
+        await(NOT_SHOWN, status -> status.kept().contains(shown) == kept || (!kept && shown.isCut()));
+    }
+
+    /** Settings of the balancer. Those that are null stay as they are. */
+    record Settings(
+            @Nullable Boolean paused,
+            @Nullable Long maxShardBytes,
+            @Nullable Long replaceAfterSeconds,
+            @Nullable Long restSeconds) {
+
+        private boolean holdIn(ShardStatus status) {
+            ShardStatus.Balancer now = status.balancer();
+            return now != null
+                    && (paused == null || paused == now.paused())
+                    && (maxShardBytes == null || maxShardBytes == now.maxShardBytes())
+                    && (replaceAfterSeconds == null || replaceAfterSeconds == now.replaceAfterSeconds())
+                    && (restSeconds == null || restSeconds == now.restSeconds());
+        }
+    }
+
+    /** Changes the given settings, if there are any. Returns a list that shows them. */
+    ShardStatus set(Settings wanted) throws IOException {
+        if (wanted.equals(new Settings(null, null, null, null))) {
+            return status();
+        }
+        send(
+                "POST",
+                new RequestTarget(Routes.SHARDS_BALANCER)
+                        .with(QueryParameters.PAUSED, Objects.toString(wanted.paused, null))
+                        .with(QueryParameters.MAX_SHARD_BYTES, Objects.toString(wanted.maxShardBytes, null))
+                        .with(QueryParameters.REPLACE_AFTER, Objects.toString(wanted.replaceAfterSeconds, null))
+                        .with(QueryParameters.REST, Objects.toString(wanted.restSeconds, null)));
+        return await(NOT_SHOWN, wanted::holdIn);
+    }
+
+    /** Begins to drain a node, or stops that. Returns a list that shows it. */
+    ShardStatus drain(String name, boolean drained) throws IOException {
+        send(drained ? "PUT" : "DELETE", new RequestTarget(Routes.SHARDS_DRAINED).with(QueryParameters.ID, name));
+        return await(NOT_SHOWN, status -> {
+            ShardStatus.Node node = status.node(name);
+            return (node != null && node.draining()) == drained;
+        });
+    }
+
+    /** Returns a later list that has a node. A node is missing for a moment when it gets or loses its vote. */
+    ShardStatus next(String node) throws IOException {
+        pause();
+        return await("The list of shards no longer has " + Printable.of(node), status -> status.node(node) != null);
     }
 
     private String send(String method, RequestTarget target) {

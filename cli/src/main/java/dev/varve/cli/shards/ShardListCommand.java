@@ -18,7 +18,7 @@ import picocli.CommandLine.Mixin;
 @Command(
         name = "list",
         description = {
-            "Shows the keys and the nodes of each shard, the kept prefixes, and the running jobs.",
+            "Shows the keys and the nodes of each shard, the kept prefixes, the running jobs, and what hinders the balancer.",
             "Keys that the user may not read are hidden. -o json prints the answer of /v1/shards.",
             "Exit code 1: a shard has no leader, or a replica is lost."
         })

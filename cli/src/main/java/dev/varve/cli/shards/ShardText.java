@@ -1,5 +1,6 @@
 package dev.varve.cli.shards;
 
+import dev.varve.cli.Durations;
 import dev.varve.cli.Printable;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.insight.Figures;
@@ -10,6 +11,7 @@ import dev.varve.protocol.ShardStatus.Node;
 import dev.varve.protocol.ShardStatus.Replica;
 import dev.varve.protocol.ShardStatus.Shard;
 import dev.varve.protocol.ShownKey;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -38,9 +40,8 @@ public final class ShardText {
         }
         List<String> notes = new ArrayList<>(problems(status));
         status.kept().forEach(prefix -> notes.add("kept together: " + key(prefix)));
-        status.jobs().stream()
-                .filter(ShardJob::isRunning)
-                .forEach(job -> notes.add("job " + job.number() + " " + purpose(job) + ": " + step(job, true)));
+        status.jobs().stream().filter(ShardJob::isRunning).forEach(job -> notes.add(line(job)));
+        notes.addAll(balancer(status));
         if (!lines.isEmpty() && !notes.isEmpty()) {
             lines.add("");
         }
@@ -65,11 +66,18 @@ public final class ShardText {
         Table table = new Table().texts("NODE");
         shards.forEach(shard -> table.numbers(Integer.toString(shard.id())));
         table.numbers("REPLICAS", "FREE");
+        boolean hasZones = nodes.stream().anyMatch(node -> node.zone() != null);
+        if (hasZones) {
+            table.texts("ZONE");
+        }
         for (Node node : nodes) {
             List<String> cells = new ArrayList<>(List.of(Printable.of(node.name())));
             shards.forEach(shard -> cells.add(mark(shard, node.name())));
             cells.add(node.answers() ? node.replicas() + " of " + node.replicaLimit() : "-");
             cells.add(node.answers() ? Sizes.show(node.roomBytes()) : "-");
+            if (hasZones) {
+                cells.add(node.zone() == null ? "-" : Printable.of(node.zone()));
+            }
             table.add(cells.toArray(String[]::new));
         }
         return table.lines();
@@ -108,6 +116,53 @@ public final class ShardText {
             }
         }
         return lines;
+    }
+
+    /** Returns a line for each drained node, for a pause of the balancer, and for each of its obstacles. */
+    private static List<String> balancer(ShardStatus status) {
+        List<String> lines = new ArrayList<>();
+        status.nodes().stream()
+                .filter(Node::draining)
+                .forEach(node -> lines.add(Printable.of(node.name())
+                        + (node.replicas() == 0 && !node.votes()
+                                ? " is drained, and can be removed"
+                                : " is being drained: " + left(node))));
+        ShardStatus.Balancer balancer = status.balancer();
+        if (balancer != null) {
+            if (balancer.paused()) {
+                lines.add("the balancer is paused");
+            }
+            balancer.obstacles().forEach(obstacle -> lines.add("balancer: " + Printable.line(obstacle.text())));
+        }
+        return lines;
+    }
+
+    /** Returns what a drain has yet to move. */
+    static String left(Node node) {
+        String replicas = Figures.counted(node.replicas(), "replica");
+        return (node.replicas() == 0 ? "the vote" : node.votes() ? replicas + " and the vote" : replicas) + " left";
+    }
+
+    /** Returns the settings of the balancer. */
+    static List<String> settings(ShardStatus status) {
+        ShardStatus.Balancer balancer = status.balancer();
+        if (balancer == null) {
+            return List.of("There are no shards, and so no balancer. See 'varve help shards enable'.");
+        }
+        return List.of(
+                balancer.paused() ? "The balancer is paused." : "The balancer runs.",
+                "--max-shard-size  " + Sizes.exact(balancer.maxShardBytes())
+                        + (balancer.splitBytes() < balancer.maxShardBytes()
+                                ? ", but the smallest disk lowers it to " + Sizes.show(balancer.splitBytes())
+                                : ""),
+                "--replace-after   " + Durations.show(Duration.ofSeconds(balancer.replaceAfterSeconds())),
+                "--rest            " + Durations.show(Duration.ofSeconds(balancer.restSeconds())));
+    }
+
+    /** Returns a line about a running job. */
+    static String line(ShardJob job) {
+        String rule = job.rule() == null ? "" : " (rule '" + Printable.of(job.rule()) + "')";
+        return "job " + job.number() + " " + purpose(job) + rule + ": " + step(job, true);
     }
 
     /** Returns a sentence about the keys and the nodes of a shard. */

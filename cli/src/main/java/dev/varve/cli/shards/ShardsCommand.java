@@ -26,7 +26,10 @@ public final class ShardsCommand implements Callable<Integer> {
                 .addSubcommand(new ShardChange.Split(console))
                 .addSubcommand(new ShardChange.Move(console))
                 .addSubcommand(new ShardChange.Cancel(console))
-                .addSubcommand(new KeepCommand(console));
+                .addSubcommand(new KeepCommand(console))
+                .addSubcommand(new BalancerCommand.Pause(console))
+                .addSubcommand(new BalancerCommand.Resume(console))
+                .addSubcommand(new BalancerCommand.Limits(console));
     }
 
     @Override

@@ -23,7 +23,7 @@ public final class TrialShards {
     private TrialShards() {}
 
     /**
-     * Enables, splits and spreads shards. A cluster that has enough shards stays as it is.
+     * Enables, splits and spreads shards, with a paused balancer. A cluster that has enough shards stays as it is.
      *
      * @return a line for each shard
      */
@@ -36,7 +36,7 @@ public final class TrialShards {
         }
         status = whole(shards);
         if (status.shards().size() < count) {
-            status = status.shards().isEmpty() ? shards.enable(REPLICAS).status() : status;
+            status = status.shards().isEmpty() ? shards.enable(REPLICAS, true).status() : status;
             for (ShownKey key : boundaries(count)) {
                 if (status.shards().size() < count
                         && status.shards().stream().noneMatch(shard -> key.equals(shard.start()))) {

@@ -151,6 +151,64 @@ class ShardsCommandTest {
         assertThat(changes).containsExactly("POST /v1/shards/enable?replicas=3&preview=true");
     }
 
+    private static ShardStatus balanced(boolean paused, Node node, ShardStatus.Obstacle... obstacles) {
+        return new ShardStatus(
+                3,
+                List.of(shard(1, null, null, "a:leader", "b", "c")),
+                List.of(),
+                List.of(),
+                List.of(node),
+                new ShardStatus.Balancer(paused, 4L << 30, 1L << 30, 90, 600, 0, List.of(obstacles)));
+    }
+
+    private static Node drained(int replicas, boolean votes) {
+        return new Node("c", true, replicas, 64, 1 << 30, 1L << 33, "east", true, votes, 0);
+    }
+
+    @Test
+    void aSettingOfTheBalancerIsReportedOnlyWhenTheListShowsIt() {
+        changeStatus = 204;
+        lists.add(balanced(false, drained(0, false)));
+        assertThat(shell.run("shards", "pause", "--timeout=1s")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.run("shards", "set", "--rest=1500ms")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.run("shards", "set")).isZero();
+        assertThat(shell.run("shards", "resume")).isZero();
+        assertThat(shell.run("shards", "set", "--max-shard-size=4GiB", "--replace-after=90s"))
+                .isZero();
+        assertThat(shell.out()).isEqualTo("""
+                The balancer runs.
+                --max-shard-size  4 GiB, but the smallest disk lowers it to 1.0 GiB
+                --replace-after   90s
+                --rest            10m
+                """);
+        assertThat(changes.stream().distinct())
+                .containsExactly(
+                        "POST /v1/shards/balancer?paused=true",
+                        "POST /v1/shards/balancer?paused=false",
+                        "POST /v1/shards/balancer?max_shard_bytes=4294967296&replace_after=90");
+    }
+
+    @Test
+    void aDrainEndsWithoutReplicasAndVoteOrNamesItsObstacle() {
+        changeStatus = 204;
+        lists.addAll(List.of(
+                balanced(false, drained(2, true)),
+                balanced(false, drained(0, true)),
+                balanced(false, drained(0, false))));
+        assertThat(shell.run("cluster", "drain", "c")).isZero();
+        assertThat(shell.err()).contains("2 replicas and the vote left", "  the vote left");
+        assertThat(shell.out()).isEqualTo("c has no replica and no vote. Remove it with 'varve cluster remove c'.\n");
+        assertThat(changes).containsExactly("PUT /v1/shards/drained?id=c");
+
+        lists.clear();
+        lists.add(balanced(
+                false, drained(1, false), new ShardStatus.Obstacle("drain", "no-target", 1, "c", "No node.\033")));
+        assertThat(shell.run("cluster", "drain", "c", "--timeout=1s")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("No node.", "goes on by itself").doesNotContain("\033");
+        assertThat(shell.run("shards", "list")).isZero();
+        assertThat(shell.out()).contains("ZONE", "east", "c is being drained: 1 replica left", "balancer: No node.");
+    }
+
     @Test
     void aSplitIsReportedOnlyWhenTheNewShardHasALeader() {
         changeAnswer = job("split", "flush", 1, null).toJson();

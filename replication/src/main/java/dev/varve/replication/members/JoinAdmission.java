@@ -243,9 +243,12 @@ public final class JoinAdmission {
         } catch (IOException e) {
             return "the leader cannot read whether node '" + node + "' may join: " + e.getMessage();
         }
-        // Either it was taken out in order to become a voter, and does not know that yet; or it was removed.
-        boolean promoted = standing == MemberRegister.Standing.VOTER && !known.hasMember(node);
-        if (standing == MemberRegister.Standing.REMOVED || (wasMember && !promoted)) {
+        // Either it was taken out in order to get or lose its vote, and does not know that yet; or it was removed.
+        boolean changesVote = standing == MemberRegister.Standing.VOTER
+                || (standing == MemberRegister.Standing.LEARNER
+                        && replica.state().isSharded());
+        boolean returns = changesVote && !known.hasMember(node);
+        if (standing == MemberRegister.Standing.REMOVED || (wasMember && !returns)) {
             return JoinProtocol.removed(node);
         }
         if (standing == null && !addresses.isExpected(node) && !known.hasMember(node) && !known.hasMember(expects)) {

@@ -226,16 +226,66 @@ public final class Membership {
                                 ? refused
                                 : new StoreException(
                                         Kind.NO_LEADER, "another node must become leader first; nothing was changed"));
-            } else if (Objects.equals(changing.put(node, term), term)) {
-                done.accept(new StoreException(
-                        Kind.OVERLOADED, "another change of '" + node + "' is in progress; nothing was changed"));
             } else {
-                makeChange(change, node, failure -> {
-                    changing.remove(node, term);
-                    done.accept(failure);
-                });
+                alone(node, term, ended -> makeChange(change, node, ended), done);
             }
         }
+    }
+
+    /** Runs a change of a node, unless another one is in progress. */
+    private void alone(
+            String node,
+            long term,
+            Consumer<Consumer<@Nullable StoreException>> change,
+            Consumer<@Nullable StoreException> done) {
+        if (Objects.equals(changing.put(node, term), term)) {
+            done.accept(new StoreException(
+                    Kind.OVERLOADED, "another change of '" + node + "' is in progress; nothing was changed"));
+        } else {
+            change.accept(failure -> {
+                changing.remove(node, term);
+                done.accept(failure);
+            });
+        }
+    }
+
+    /**
+     * Promotes a learner, or makes a voter a learner, because the leader itself wants that. So no rights are checked,
+     * and nothing is repeated.
+     */
+    public void setVote(String node, boolean votes, Consumer<@Nullable StoreException> callback) {
+        long term = replica.leadingTerm();
+        String member =
+                KnownMembers.member(votes ? members().learners() : members().voters(), node);
+        if (term == 0 || node.equals(transport.identity().node())) {
+            callback.accept(new StoreException(Kind.NO_LEADER, "only another leader can do that; nothing was changed"));
+        } else if (member == null || (votes && enoughVoters(node) != null)) {
+            callback.accept(new StoreException(Kind.OVERLOADED, "the members have changed; nothing was changed"));
+        } else if (votes) {
+            alone(node, term, ended -> makeChange(MemberChange.PROMOTE, node, ended), callback);
+        } else {
+            alone(node, term, ended -> demote(node, member, ended), callback);
+        }
+    }
+
+    /**
+     * Takes a voter out and adds it again, as a promotion does. If the second step fails, a running node asks to join
+     * by itself.
+     */
+    private void demote(String node, String member, Consumer<@Nullable StoreException> done) {
+        register.set(node, MemberRegister.Standing.LEARNER, unregistered -> {
+            if (unregistered != null) {
+                done.accept(unregistered);
+                return;
+            }
+            replica.changes().dismiss(node, refused -> {
+                if (refused != null) {
+                    complete(node, refused, done);
+                } else {
+                    replica.changes().admit(member, false, () -> false, () -> {}, done);
+                }
+            });
+        });
     }
 
     private boolean leadsAmongOthers(String node) {
@@ -323,7 +373,7 @@ public final class Membership {
         return there.isEmpty()
                 ? null
                 : "'" + node + "' has replicas of these shards: " + String.join(", ", there)
-                        + ". Move them first, with 'varve shards move'";
+                        + ". Move them first, with 'varve cluster drain " + node + "'";
     }
 
     private boolean isInvited(String node) {

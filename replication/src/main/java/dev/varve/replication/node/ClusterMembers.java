@@ -180,6 +180,11 @@ final class ClusterMembers {
         membership.change(change, node, sender, left(deadlineNanos), callback);
     }
 
+    /** See {@link Membership#setVote}. */
+    void setVote(String node, boolean votes, Consumer<@Nullable StoreException> callback) {
+        membership.setVote(node, votes, callback);
+    }
+
     /** Raises the level of the cluster if needed; see {@link Replica#requireLevel}. */
     void requireLevel(int level, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
         levels.require(level, left(deadlineNanos).getAsLong(), callback);
@@ -300,7 +305,7 @@ final class ClusterMembers {
                 catchUp);
     }
 
-    private boolean isRemoved(String node) {
+    boolean isRemoved(String node) {
         return register.standingNow(node) == MemberRegister.Standing.REMOVED;
     }
 

@@ -207,6 +207,27 @@ public final class ShardHost {
         return replica != null && replica.members().isAdmitting();
     }
 
+    /** Returns whether an operator has removed a node from the cluster, as far as this node knows without its disk. */
+    public boolean isRemoved(String name) {
+        RootReplica replica = rootReplica();
+        return replica != null && replica.members().isRemoved(name);
+    }
+
+    /**
+     * Makes a learner of the root a voter, or a voter a learner. Only the root's leader can do this, and not to itself.
+     * May wait for the lock of the Raft node.
+     *
+     * @param callback receives null once the change is made, or why it is not
+     */
+    public void setVote(String name, boolean votes, Consumer<@Nullable StoreException> callback) {
+        RootReplica replica = rootReplica();
+        if (replica == null) {
+            callback.accept(new StoreException(Kind.NO_LEADER, "node '" + node() + "' is starting or stopping"));
+        } else {
+            replica.members().setVote(name, votes, callback);
+        }
+    }
+
     /** Finds out whether the cluster has a level or could get it, and changes nothing. The callback gets null if so. */
     public void checkLevel(int level, Consumer<@Nullable StoreException> callback) {
         RootReplica replica = rootReplica();

@@ -1,13 +1,18 @@
 package dev.varve.server.http;
 
 import static dev.varve.protocol.QueryParameters.FROM;
+import static dev.varve.protocol.QueryParameters.ID;
 import static dev.varve.protocol.QueryParameters.JOB;
 import static dev.varve.protocol.QueryParameters.KEY;
 import static dev.varve.protocol.QueryParameters.KEY64;
+import static dev.varve.protocol.QueryParameters.MAX_SHARD_BYTES;
+import static dev.varve.protocol.QueryParameters.PAUSED;
 import static dev.varve.protocol.QueryParameters.PREFIX;
 import static dev.varve.protocol.QueryParameters.PREFIX64;
 import static dev.varve.protocol.QueryParameters.PREVIEW;
+import static dev.varve.protocol.QueryParameters.REPLACE_AFTER;
 import static dev.varve.protocol.QueryParameters.REPLICAS;
+import static dev.varve.protocol.QueryParameters.REST;
 import static dev.varve.protocol.QueryParameters.SHARD;
 import static dev.varve.protocol.QueryParameters.TIMEOUT;
 import static dev.varve.protocol.QueryParameters.TO;
@@ -21,11 +26,13 @@ import dev.varve.server.metrics.OperationKind;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
 import dev.varve.service.admin.ShardControl;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** The routes of {@code varve shards}. */
 final class ShardEndpoints {
@@ -33,10 +40,17 @@ final class ShardEndpoints {
     static final List<Endpoint> ENDPOINTS = List.of(
             Endpoint.read(Routes.SHARDS, Permission.MONITOR, OperationKind.OTHER, parameters -> ShardEndpoints::list)
                     .only(TIMEOUT),
-            Endpoint.task(Routes.SHARDS_ENABLE, "POST", ShardEndpoints::enable).only(REPLICAS, PREVIEW, TIMEOUT),
+            Endpoint.task(Routes.SHARDS_ENABLE, "POST", ShardEndpoints::enable)
+                    .only(REPLICAS, PREVIEW, PAUSED, TIMEOUT),
             Endpoint.task(Routes.SHARDS_SPLIT, "POST", ShardEndpoints::split).only(KEY, KEY64, SHARD, TIMEOUT),
             Endpoint.task(Routes.SHARDS_MOVE, "POST", ShardEndpoints::move).only(SHARD, FROM, TO, TIMEOUT),
             Endpoint.task(Routes.SHARDS_CANCEL, "POST", ShardEndpoints::cancel).only(JOB, TIMEOUT),
+            Endpoint.task(Routes.SHARDS_BALANCER, "POST", ShardEndpoints::balancer)
+                    .only(PAUSED, MAX_SHARD_BYTES, REPLACE_AFTER, REST, TIMEOUT),
+            Endpoint.task(Routes.SHARDS_DRAINED, "PUT", parameters -> drain(parameters, true))
+                    .only(ID, TIMEOUT),
+            Endpoint.task(Routes.SHARDS_DRAINED, "DELETE", parameters -> drain(parameters, false))
+                    .only(ID, TIMEOUT),
             Endpoint.task(Routes.SHARDS_KEPT, "PUT", parameters -> keep(parameters, true))
                     .only(PREFIX, PREFIX64, TIMEOUT),
             Endpoint.task(Routes.SHARDS_KEPT, "DELETE", parameters -> keep(parameters, false))
@@ -65,7 +79,9 @@ final class ShardEndpoints {
         String text = parameters.optionalText(REPLICAS);
         int replicas = text == null ? REPLICAS_DEFAULT : number(REPLICAS, text);
         boolean preview = parameters.flag(PREVIEW);
-        return job((shards, request) -> shards.enable(request.caller(), replicas, preview, request.deadlineNanos()));
+        boolean paused = parameters.flag(PAUSED);
+        return job((shards, request) ->
+                shards.enable(request.caller(), replicas, preview, paused, request.deadlineNanos()));
     }
 
     private static Endpoint.Handler split(Parameters parameters) {
@@ -90,10 +106,34 @@ final class ShardEndpoints {
     private static Endpoint.Handler keep(Parameters parameters, boolean kept) {
         byte[] given = parameters.boundary(PREFIX, PREFIX64);
         byte[] prefix = given == null ? parameters.query().required(PREFIX) : given;
+        return change((shards, request) -> shards.keep(request.caller(), prefix, kept, request.deadlineNanos()));
+    }
+
+    private static Endpoint.Handler balancer(Parameters parameters) {
+        Boolean paused = parameters.optionalText(PAUSED) == null ? null : parameters.flag(PAUSED);
+        String size = parameters.optionalText(MAX_SHARD_BYTES);
+        Long maxShardBytes = size == null ? null : ParameterText.count(MAX_SHARD_BYTES, size);
+        Duration replaceAfter = seconds(parameters, REPLACE_AFTER);
+        Duration rest = seconds(parameters, REST);
+        return change((shards, request) -> shards.setBalancer(
+                request.caller(), paused, maxShardBytes, replaceAfter, rest, request.deadlineNanos()));
+    }
+
+    private static @Nullable Duration seconds(Parameters parameters, String name) {
+        String text = parameters.optionalText(name);
+        return text == null ? null : Duration.ofSeconds(number(name, text));
+    }
+
+    private static Endpoint.Handler drain(Parameters parameters, boolean drained) {
+        String node = parameters.text(ID);
+        return change((shards, request) -> shards.drain(request.caller(), node, drained, request.deadlineNanos()));
+    }
+
+    private static Endpoint.Handler change(BiFunction<ShardControl, Request, CompletableFuture<Boolean>> make) {
         return (connection, request, body) -> await(
                 connection,
                 request,
-                connection.server().admin().shards().keep(request.caller(), prefix, kept, request.deadlineNanos()),
+                make.apply(connection.server().admin().shards(), request),
                 done -> connection.noContent(request));
     }
 

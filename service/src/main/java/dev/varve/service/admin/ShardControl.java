@@ -8,8 +8,12 @@ import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
 import dev.varve.sharding.Shards;
+import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.jobs.BalancerChange;
+import dev.varve.sharding.jobs.BalancerReport;
 import dev.varve.sharding.jobs.ShardList;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Locale;
@@ -17,6 +21,8 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,14 +56,15 @@ public final class ShardControl {
     }
 
     /** Enables shards, if the caller accepts a preview. Otherwise one stray request could end the backups. */
-    public CompletableFuture<ShardJob> enable(Caller caller, int replicas, boolean preview, long deadlineNanos) {
+    public CompletableFuture<ShardJob> enable(
+            Caller caller, int replicas, boolean preview, boolean paused, long deadlineNanos) {
         caller.require(Permission.ADMIN);
         return job(
                 caller,
                 "shards-enable",
                 replicas + " replicas",
                 preview
-                        ? shards.admin().enable(replicas, caller.sender(), deadlineNanos)
+                        ? shards.admin().enable(replicas, paused, caller.sender(), deadlineNanos)
                         : invalid(
                                 "shards are a preview, end the backups, and cannot be disabled again",
                                 "To accept that, add preview=true"));
@@ -114,6 +121,42 @@ public final class ShardControl {
                 done -> kept);
     }
 
+    /** Changes those settings of the balancer that are not null. */
+    public CompletableFuture<Boolean> setBalancer(
+            Caller caller,
+            @Nullable Boolean paused,
+            @Nullable Long maxShardBytes,
+            @Nullable Duration replaceAfter,
+            @Nullable Duration rest,
+            long deadlineNanos) {
+        caller.require(Permission.ADMIN);
+        String target = Stream.of(
+                        paused == null ? "" : paused ? "pause" : "resume",
+                        maxShardBytes == null ? "" : "shards of " + maxShardBytes + " bytes",
+                        replaceAfter == null ? "" : "replace after " + replaceAfter.toSeconds() + " s",
+                        rest == null ? "" : "rest " + rest.toSeconds() + " s")
+                .filter(words -> !words.isEmpty())
+                .collect(Collectors.joining(", "));
+        BalancerChange change = new BalancerChange(paused, maxShardBytes, replaceAfter, rest);
+        return audited(
+                caller,
+                "shards-balancer",
+                target,
+                shards.admin().setBalancer(change, caller.sender(), deadlineNanos),
+                done -> true);
+    }
+
+    /** Begins to drain a node, or stops that. The result repeats {@code drained}. */
+    public CompletableFuture<Boolean> drain(Caller caller, String node, boolean drained, long deadlineNanos) {
+        caller.require(Permission.ADMIN);
+        return audited(
+                caller,
+                drained ? "shards-drain" : "shards-drain-stop",
+                node,
+                shards.admin().drain(node, drained, caller.sender(), deadlineNanos),
+                done -> drained);
+    }
+
     private static CompletableFuture<Job> invalid(String cause, String remedy) {
         return CompletableFuture.failedFuture(new ServiceException(
                 ServiceException.Kind.INVALID_ARGUMENT, cause + "; nothing was changed. " + remedy));
@@ -149,9 +192,41 @@ public final class ShardControl {
                 list.jobs().stream()
                         .map(each -> of(each.job(), each.doneBytes(), each.totalBytes(), each.waiting()))
                         .toList(),
-                list.nodes().stream()
-                        .map(node -> new ShardStatus.Node(
-                                node.name(), node.answers(), node.replicas(), node.replicaLimit(), node.roomBytes()))
+                list.nodes().stream().map(ShardControl::of).toList(),
+                list.replicas() == 0 ? null : of(list.balancing(), list.balancer()));
+    }
+
+    private static ShardStatus.Node of(ShardList.Node node) {
+        return new ShardStatus.Node(
+                node.name(),
+                node.answers(),
+                node.replicas(),
+                node.replicaLimit(),
+                node.roomBytes(),
+                node.diskBytes(),
+                unlessEmpty(node.zone()),
+                node.draining(),
+                node.votes(),
+                node.silence().toSeconds());
+    }
+
+    private static ShardStatus.Balancer of(Catalogue.Balancing settings, BalancerReport report) {
+        return new ShardStatus.Balancer(
+                settings.paused(),
+                settings.maxShardBytes(),
+                report.splitBytes() == 0
+                        ? settings.maxShardBytes()
+                        : Math.min(settings.maxShardBytes(), report.splitBytes()),
+                settings.replaceAfter().toSeconds(),
+                settings.rest().toSeconds(),
+                report.emptyShards(),
+                report.obstacles().stream()
+                        .map(obstacle -> new ShardStatus.Obstacle(
+                                obstacle.rule().label(),
+                                label(obstacle.cause()).replace('_', '-'),
+                                obstacle.shard() == 0 ? null : obstacle.shard(),
+                                obstacle.node(),
+                                obstacle.text()))
                         .toList());
     }
 
@@ -187,7 +262,8 @@ public final class ShardControl {
                 job.isRunning() ? null : time(job.endedMicros()),
                 doneBytes,
                 totalBytes,
-                note(job, waiting));
+                note(job, waiting),
+                unlessEmpty(job.rule()));
     }
 
     private static @Nullable String note(Job job, String waiting) {

@@ -11,6 +11,7 @@ import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
+import dev.varve.sharding.balance.Rule;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.jobs.JobListener;
 import dev.varve.storage.KeyRange;
@@ -201,9 +202,11 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
         boolean cancelled = job.step() == Job.Step.CANCELLED;
         Draft draft = draft("shard", cancelled ? "cancel" : job.kind().name().toLowerCase(Locale.ROOT))
                 .about(String.valueOf(job.child() == 0 ? job.shard() : job.child()), "job " + job.number())
-                .warningIf(cancelled || job.kind() == Job.Kind.REFILL);
+                .warningIf(
+                        cancelled || job.kind() == Job.Kind.REFILL || job.rule().equals(Rule.REPLACE.label()));
         (job.user().isEmpty() ? draft : draft.by(job.user()))
                 .record("The job to " + job.describe()
+                        + (job.rule().isEmpty() ? "" : " (by the balancer's rule '" + job.rule() + "')")
                         + (cancelled ? " was cancelled, because " + job.note() + "." : " is done."));
     }
 

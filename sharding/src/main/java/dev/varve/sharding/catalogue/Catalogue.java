@@ -3,9 +3,11 @@ package dev.varve.sharding.catalogue;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.messages.MessageIds;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -23,13 +25,20 @@ import org.jspecify.annotations.Nullable;
 public final class Catalogue implements ShardPlaces {
 
     /** The catalogue of a cluster without shards. */
-    public static final Catalogue EMPTY =
-            new Catalogue(0, new TreeMap<>(), new TreeSet<>(Arrays::compareUnsigned), new TreeMap<>());
+    public static final Catalogue EMPTY = new Catalogue(
+            0,
+            Balancing.DEFAULT,
+            new TreeSet<>(),
+            new TreeMap<>(),
+            new TreeSet<>(Arrays::compareUnsigned),
+            new TreeMap<>());
 
     /** So many ended jobs keep their rows. */
     static final int ENDED_JOBS_MAX = 32;
 
     private final int replicas;
+    private final Balancing balancing;
+    private final NavigableSet<String> drained;
     private final NavigableMap<Integer, Listed> listed;
     private final NavigableSet<byte[]> kept;
     private final NavigableMap<Long, Job> jobs;
@@ -37,10 +46,27 @@ public final class Catalogue implements ShardPlaces {
     private final List<Integer> ids;
 
     /** The change of one row. */
-    public sealed interface Change permits Replicas, Listed, Kept, Job, Forgotten {}
+    public sealed interface Change permits Replicas, Balancing, Drained, Listed, Kept, Job, Forgotten {}
 
     /** The number of replicas that each shard should have. */
     public record Replicas(int count) implements Change {}
+
+    /**
+     * The settings of the balancer.
+     *
+     * @param paused true if it begins nothing. Running jobs go on
+     * @param maxShardBytes a shard with more own keys is split
+     * @param replaceAfter the replicas of a node that is silent for so long are replaced
+     * @param rest a replica stays for so long after its move, and a leader after its transfer
+     */
+    public record Balancing(boolean paused, long maxShardBytes, Duration replaceAfter, Duration rest)
+            implements Change {
+        public static final Balancing DEFAULT =
+                new Balancing(false, 16L << 30, Duration.ofMinutes(10), Duration.ofMinutes(10));
+    }
+
+    /** Lets the balancer empty a node, or use it again. */
+    public record Drained(String node, boolean isDrained) implements Change {}
 
     /** A shard whose group has committed an entry, with the ids of its voters. */
     public record Listed(Descriptor descriptor, List<String> voters) implements Change {
@@ -62,10 +88,14 @@ public final class Catalogue implements ShardPlaces {
 
     private Catalogue(
             int replicas,
+            Balancing balancing,
+            NavigableSet<String> drained,
             NavigableMap<Integer, Listed> listed,
             NavigableSet<byte[]> kept,
             NavigableMap<Long, Job> jobs) {
         this.replicas = replicas;
+        this.balancing = balancing;
+        this.drained = drained;
         this.listed = listed;
         this.kept = kept;
         this.jobs = jobs;
@@ -79,12 +109,17 @@ public final class Catalogue implements ShardPlaces {
     /** Returns this catalogue after some changes. */
     public Catalogue with(List<? extends Change> changes) {
         int count = replicas;
+        Balancing settings = balancing;
+        NavigableSet<String> newDrained = new TreeSet<>(drained);
         NavigableMap<Integer, Listed> newListed = new TreeMap<>(listed);
         NavigableSet<byte[]> newKept = new TreeSet<>(kept);
         NavigableMap<Long, Job> newJobs = new TreeMap<>(jobs);
         for (Change change : changes) {
             switch (change) {
                 case Replicas wanted -> count = wanted.count;
+                case Balancing wanted -> settings = wanted;
+                case Drained node when node.isDrained -> newDrained.add(node.node);
+                case Drained node -> newDrained.remove(node.node);
                 case Listed shard -> newListed.put(shard.id(), shard);
                 case Kept prefix when prefix.isKept -> newKept.add(prefix.prefix);
                 case Kept prefix -> newKept.remove(prefix.prefix);
@@ -92,7 +127,7 @@ public final class Catalogue implements ShardPlaces {
                 case Forgotten old -> newJobs.remove(old.job);
             }
         }
-        return new Catalogue(count, newListed, newKept, newJobs);
+        return new Catalogue(count, settings, newDrained, newListed, newKept, newJobs);
     }
 
     /** Adds to some changes the deletes of the jobs that have ended first. The highest number always keeps its row. */
@@ -118,6 +153,15 @@ public final class Catalogue implements ShardPlaces {
     /** Returns the number of replicas that each shard should have; 0 without shards. */
     public int replicas() {
         return replicas;
+    }
+
+    public Balancing balancing() {
+        return balancing;
+    }
+
+    /** Returns the names of the nodes that an operator drains, or has drained. */
+    public Set<String> drained() {
+        return Collections.unmodifiableSet(drained);
     }
 
     /** Returns the listed shards, by ascending ids. */

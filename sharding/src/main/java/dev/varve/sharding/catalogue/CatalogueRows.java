@@ -1,5 +1,7 @@
 package dev.varve.sharding.catalogue;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
@@ -8,6 +10,7 @@ import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 
@@ -20,6 +23,11 @@ public final class CatalogueRows {
     private static final byte SHARD = 13;
     private static final byte KEPT = 14;
     static final byte JOB = 15;
+
+    /** The second bytes of the further rows of settings. */
+    private static final byte BALANCING = 1;
+
+    private static final byte DRAINED = 2;
 
     private static final int FORMAT = 1;
     private static final byte[] NO_VALUE = {};
@@ -39,6 +47,11 @@ public final class CatalogueRows {
     static byte[] key(Catalogue.Change change) {
         return switch (change) {
             case Catalogue.Replicas _ -> new byte[] {SETTINGS};
+            case Catalogue.Balancing _ -> new byte[] {SETTINGS, BALANCING};
+            case Catalogue.Drained drained -> {
+                byte[] name = drained.node().getBytes(UTF_8);
+                yield key(SETTINGS, 1 + name.length).put(DRAINED).put(name).array();
+            }
             case Catalogue.Listed shard ->
                 key(SHARD, Integer.BYTES).putInt(shard.id()).array();
             case Catalogue.Kept kept ->
@@ -60,6 +73,13 @@ public final class CatalogueRows {
             case Catalogue.Replicas replicas -> out.i32(replicas.count()).bytes();
             case Catalogue.Listed shard ->
                 out.longBytes(shard.descriptor().encode()).texts(shard.voters()).bytes();
+            case Catalogue.Balancing settings ->
+                out.u8(settings.paused() ? 1 : 0)
+                        .i64(settings.maxShardBytes())
+                        .i64(settings.replaceAfter().toMillis())
+                        .i64(settings.rest().toMillis())
+                        .bytes();
+            case Catalogue.Drained drained -> drained.isDrained() ? out.bytes() : NO_VALUE;
             case Catalogue.Kept kept -> kept.isKept() ? out.bytes() : NO_VALUE;
             case Job job -> write(out, job).bytes();
             case Catalogue.Forgotten _ -> NO_VALUE;
@@ -75,7 +95,7 @@ public final class CatalogueRows {
                 throw new IllegalArgumentException("its format is " + format + ", not " + FORMAT);
             }
             return switch (key[0]) {
-                case SETTINGS -> new Catalogue.Replicas(in.i32());
+                case SETTINGS -> key.length == 1 ? new Catalogue.Replicas(in.i32()) : setting(key, in);
                 case SHARD -> new Catalogue.Listed(Descriptor.decode(in.longBytes()), in.texts());
                 case KEPT -> new Catalogue.Kept(Arrays.copyOfRange(key, 1, key.length), true);
                 case JOB -> readJob(in);
@@ -85,6 +105,16 @@ public final class CatalogueRows {
             throw new StoreException(
                     StoreException.Kind.CORRUPTION, "a row of the catalogue is invalid: " + e.getMessage(), e);
         }
+    }
+
+    private static Catalogue.Change setting(byte[] key, BodyReader in) {
+        return switch (key[1]) {
+            case BALANCING ->
+                new Catalogue.Balancing(
+                        in.u8() != 0, in.i64(), Duration.ofMillis(in.i64()), Duration.ofMillis(in.i64()));
+            case DRAINED -> new Catalogue.Drained(new String(key, 2, key.length - 2, UTF_8), true);
+            default -> throw new IllegalArgumentException("its kind of setting is " + key[1]);
+        };
     }
 
     /** Writes a job, in a row or in a message. */
@@ -102,7 +132,8 @@ public final class CatalogueRows {
                 .text(job.user())
                 .i64(job.startedMicros())
                 .i64(job.endedMicros())
-                .text(job.note());
+                .text(job.note())
+                .text(job.rule());
     }
 
     /** Reads a job. Throws an {@link IllegalArgumentException} if the bytes are none. */
@@ -121,6 +152,7 @@ public final class CatalogueRows {
                 in.text(),
                 in.i64(),
                 in.i64(),
+                in.text(),
                 in.text());
     }
 }

@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param startedMicros in cluster time
  * @param endedMicros in cluster time; 0 while it runs
  * @param note why it was cancelled, or is to be; otherwise empty
+ * @param rule the rule of the balancer that has begun it, or empty
  */
 @SuppressWarnings("ArrayRecordComponent") // Jobs are compared by number and step.
 public record Job(
@@ -35,7 +36,8 @@ public record Job(
         String user,
         long startedMicros,
         long endedMicros,
-        String note)
+        String note,
+        String rule)
         implements Catalogue.Change {
 
     /** The kind of a job. Rows have these names. */
@@ -68,6 +70,40 @@ public record Job(
         DONE,
         /** A move has ended, and the voters are the same as before. */
         CANCELLED
+    }
+
+    /** Creates a job that the balancer has not begun. */
+    public Job(
+            long number,
+            long request,
+            Kind kind,
+            Step step,
+            int shard,
+            int child,
+            byte @Nullable [] key,
+            List<String> nodes,
+            @Nullable String source,
+            @Nullable String to,
+            String user,
+            long startedMicros,
+            long endedMicros,
+            String note) {
+        this(
+                number,
+                request,
+                kind,
+                step,
+                shard,
+                child,
+                key,
+                nodes,
+                source,
+                to,
+                user,
+                startedMicros,
+                endedMicros,
+                note,
+                "");
     }
 
     public boolean isRunning() {
@@ -108,7 +144,21 @@ public record Job(
 
     private Job with(Step next, long ended, String why) {
         return new Job(
-                number, request, kind, next, shard, child, key, nodes, source, to, user, startedMicros, ended, why);
+                number,
+                request,
+                kind,
+                next,
+                shard,
+                child,
+                key,
+                nodes,
+                source,
+                to,
+                user,
+                startedMicros,
+                ended,
+                why,
+                rule);
     }
 
     /** Returns what the job does, such as "move shard 2 from c to d". The words include no key. */

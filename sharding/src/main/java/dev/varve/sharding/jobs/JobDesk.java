@@ -17,7 +17,6 @@ import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -61,19 +60,20 @@ final class JobDesk {
 
     private record Awaited(long job, CompletableFuture<Boolean> ended) {}
 
-    JobDesk(ShardHost host, MapKeeper keeper, Environment environment, Executor blocking, JobListener listener) {
+    JobDesk(
+            ShardHost host,
+            MapKeeper keeper,
+            Environment environment,
+            Executor blocking,
+            String zone,
+            JobListener listener) {
         this.host = host;
         this.keeper = keeper;
         this.environment = environment;
         this.ticker = environment.ticker();
         this.listener = listener;
         this.calls = new NodeCalls(host, blocking);
-        this.survey = new Survey(host, calls, this::waits);
-    }
-
-    private Map<Long, String> waits() {
-        ShardJobs present = jobs;
-        return present == null ? Map.of() : present.waits();
+        this.survey = new Survey(host, keeper, calls, environment, zone, () -> jobs);
     }
 
     void open() {
@@ -85,7 +85,8 @@ final class JobDesk {
             @Override
             public void started(ShardReplica replica) {
                 if (replica.shard() == Descriptor.ROOT) {
-                    jobs = new ShardJobs(replica, keeper, survey, calls, ticker, JobDesk.this::checkRights, listener);
+                    jobs = new ShardJobs(
+                            host, replica, keeper, survey, calls, ticker, JobDesk.this::checkRights, listener);
                     catalogueChanged();
                 }
             }
@@ -216,15 +217,21 @@ final class JobDesk {
         int keyBytes = switch (wish) {
             case Wish.SplitAt split -> split.key().length;
             case Wish.Keep keep -> keep.prefix().length;
+            case Wish.Balance _, Wish.Drain _ -> 0;
             case Wish.Cancel _ -> 0;
             case Wish.Enable _, Wish.Split _, Wish.Move _ -> 0;
         };
-        if (keyBytes > keyBytesMax) {
+        Stream<@Nullable String> names = switch (wish) {
+            case Wish.Move move -> Stream.of(move.from(), move.to());
+            case Wish.Drain drain -> Stream.of(drain.node());
+            default -> Stream.of();
+        };
+        if (wish instanceof Wish.Balance(BalancerChange change)) {
+            change.check();
+        } else if (keyBytes > keyBytesMax) {
             throw RequestCheck.invalid(
                     "the key has " + keyBytes + " bytes, and the limit is " + keyBytesMax, "Choose a shorter one");
-        } else if (wish instanceof Wish.Move move
-                && Stream.of(move.from(), move.to())
-                        .anyMatch(name -> name != null && (name.isEmpty() || name.length() > NAME_CHARS_MAX))) {
+        } else if (names.anyMatch(name -> name != null && (name.isEmpty() || name.length() > NAME_CHARS_MAX))) {
             throw RequestCheck.invalid(
                     "the name of a node has 1 to " + NAME_CHARS_MAX + " characters",
                     "'varve shards list' shows the nodes");

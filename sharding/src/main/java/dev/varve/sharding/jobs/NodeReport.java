@@ -20,9 +20,25 @@ import org.jspecify.annotations.Nullable;
  * @param roomBytes the free space of its disk, beside the log of one more replica
  * @param replicas by the id of the shard, with the root
  * @param waits what each job waits for, by its number. Only the root's leader knows that
+ * @param ownBytes the size of the own keys of the shards that it leads, as far as it has measured them
  */
 record NodeReport(
-        int replicaLimit, int splitLimit, long roomBytes, Map<Integer, Replica> replicas, Map<Long, String> waits) {
+        int replicaLimit,
+        int splitLimit,
+        long roomBytes,
+        Map<Integer, Replica> replicas,
+        Map<Long, String> waits,
+        Machine machine,
+        Map<Integer, Long> ownBytes,
+        BalancerReport balancer) {
+
+    /**
+     * The machine of a node.
+     *
+     * @param zone empty if it has none
+     * @param diskBytes 0 if the size of the disk is unknown
+     */
+    record Machine(String zone, long diskBytes, long freeBytes) {}
 
     /**
      * One replica.
@@ -63,6 +79,8 @@ record NodeReport(
 
     byte[] encode() {
         BodyWriter out = new BodyWriter(1024).i32(replicaLimit).i32(splitLimit).i64(roomBytes);
+        out.text(machine.zone).i64(machine.diskBytes).i64(machine.freeBytes);
+        balancer.write(out);
         out.i32(replicas.size());
         for (Replica replica : replicas.values()) {
             out.longBytes(replica.report.encode())
@@ -72,12 +90,22 @@ record NodeReport(
         }
         out.i32(waits.size());
         waits.forEach((job, why) -> out.i64(job).text(why));
+        out.i32(ownBytes.size());
+        ownBytes.forEach((shard, bytes) -> out.i32(shard).i64(bytes));
         return out.bytes();
     }
 
     static NodeReport decode(String node, byte[] body) {
         BodyReader in = new BodyReader(body);
-        NodeReport decoded = new NodeReport(in.i32(), in.i32(), in.i64(), new TreeMap<>(), new HashMap<>());
+        NodeReport decoded = new NodeReport(
+                in.i32(),
+                in.i32(),
+                in.i64(),
+                new TreeMap<>(),
+                new HashMap<>(),
+                new Machine(in.text(), in.i64(), in.i64()),
+                new HashMap<>(),
+                BalancerReport.read(in));
         for (int left = in.i32(); left > 0; left--) {
             ReplicaReport report = ReplicaReport.decode(in.longBytes());
             byte[] row = in.optionalBytes();
@@ -86,6 +114,9 @@ record NodeReport(
         }
         for (int left = in.i32(); left > 0; left--) {
             decoded.waits.put(in.i64(), in.text());
+        }
+        for (int left = in.i32(); left > 0; left--) {
+            decoded.ownBytes.put(in.i32(), in.i64());
         }
         return decoded;
     }

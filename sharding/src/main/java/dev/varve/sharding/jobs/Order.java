@@ -19,8 +19,12 @@ sealed interface Order {
 
     record Flush(String node, int shard) implements Order {}
 
-    /** Asks for a key at which the shard can be split. The answer has its bytes. */
-    record ChooseKey(String node, int shard, List<byte[]> keptPrefixes) implements Order {}
+    /**
+     * Asks for a key at which the shard can be split. The answer has its bytes.
+     *
+     * @param parts see {@link SplitKey#choose}
+     */
+    record ChooseKey(String node, int shard, int parts, List<byte[]> keptPrefixes) implements Order {}
 
     /** Asks the leader to write a split, if its descriptor has this version. Without a key it enables shards. */
     record Split(String node, int shard, long version, byte @Nullable [] key, int child) implements Order {}
@@ -40,12 +44,15 @@ sealed interface Order {
     /** Asks a node to delete its replica, if that is this member. */
     record Delete(String node, int shard, String member) implements Order {}
 
+    /** Asks the leader to begin a transfer of its leadership. */
+    record Transfer(String node, int shard, String to) implements Order {}
+
     default byte[] encode() {
         BodyWriter out = new BodyWriter(128).i32(shard());
         return (switch (this) {
                     case Flush _ -> out.u8(1);
                     case ChooseKey order -> {
-                        out.u8(2).i32(order.keptPrefixes.size());
+                        out.u8(2).i32(order.parts).i32(order.keptPrefixes.size());
                         order.keptPrefixes.forEach(out::longBytes);
                         yield out;
                     }
@@ -55,6 +62,7 @@ sealed interface Order {
                     case SetVoters order -> out.u8(5).texts(order.expected).texts(order.wanted);
                     case Create order -> out.u8(6).text(order.from);
                     case Delete order -> out.u8(7).text(order.member);
+                    case Transfer order -> out.u8(8).text(order.to);
                 })
                 .bytes();
     }
@@ -67,17 +75,19 @@ sealed interface Order {
         return switch (kind) {
             case 1 -> new Flush(node, shard);
             case 2 -> {
+                int parts = in.i32();
                 List<byte[]> prefixes = new ArrayList<>();
                 for (int left = in.i32(); left > 0; left--) {
                     prefixes.add(in.longBytes());
                 }
-                yield new ChooseKey(node, shard, prefixes);
+                yield new ChooseKey(node, shard, parts, prefixes);
             }
             case 3 -> new Split(node, shard, in.i64(), in.optionalBytes(), in.i32());
             case 4 -> new Trim(node, shard, in.i64());
             case 5 -> new SetVoters(node, shard, in.texts(), in.texts());
             case 6 -> new Create(node, shard, in.text());
             case 7 -> new Delete(node, shard, in.text());
+            case 8 -> new Transfer(node, shard, in.text());
             default -> throw new IllegalArgumentException("unknown kind of order: " + kind);
         };
     }

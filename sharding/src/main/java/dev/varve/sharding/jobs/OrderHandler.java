@@ -42,6 +42,8 @@ final class OrderHandler {
             case Order.SetVoters change -> setVoters(change);
             case Order.Create create -> NodeCalls.ended(done -> host.create(shard, create.from(), done));
             case Order.Delete delete -> NodeCalls.ended(done -> host.delete(shard, delete.member(), done));
+            case Order.Transfer transfer ->
+                NodeCalls.ended(done -> done.accept(replica(shard).transferLeadership(transfer.to())));
         };
     }
 
@@ -49,7 +51,10 @@ final class OrderHandler {
         ShardReplica replica = replica(order.shard());
         try {
             byte[] key = SplitKey.choose(
-                    replica.store().state(), replica.shardView().descriptor().range(), order.keptPrefixes());
+                    replica.store().state(),
+                    replica.shardView().descriptor().range(),
+                    order.parts(),
+                    order.keptPrefixes());
             if (key == null) {
                 throw new StoreException(
                         Kind.INVALID_ARGUMENT,

@@ -15,12 +15,21 @@ record Request(long id, boolean repeated, Sender sender, Wish wish) {
 
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
     sealed interface Wish {
-        record Enable(int replicas) implements Wish {}
+        /** Enables shards, with a balancer that runs or is paused. */
+        record Enable(int replicas, boolean paused) implements Wish {
+            Enable(int replicas) {
+                this(replicas, false);
+            }
+        }
 
         record SplitAt(byte[] key) implements Wish {}
 
         /** Splits a shard at a key that its leader chooses. */
         record Split(int shard) implements Wish {}
+
+        record Balance(BalancerChange change) implements Wish {}
+
+        record Drain(String node, boolean isDrained) implements Wish {}
 
         /** Cancels a move. */
         record Cancel(long job) implements Wish {}
@@ -44,9 +53,11 @@ record Request(long id, boolean repeated, Sender sender, Wish wish) {
                 .i64(sender.usersRevision())
                 .i64(sender.secretId());
         return (switch (wish) {
-                    case Wish.Enable enable -> out.u8(1).i32(enable.replicas());
+                    case Wish.Enable enable -> out.u8(1).i32(enable.replicas()).u8(enable.paused() ? 1 : 0);
                     case Wish.SplitAt split -> out.u8(2).longBytes(split.key());
                     case Wish.Split split -> out.u8(3).i32(split.shard());
+                    case Wish.Balance balance -> balance.change().write(out.u8(6));
+                    case Wish.Drain drain -> out.u8(7).text(drain.node()).u8(drain.isDrained() ? 1 : 0);
                     case Wish.Cancel cancel -> out.u8(19).i64(cancel.job());
                     case Wish.Move move ->
                         out.u8(4).i32(move.shard()).optionalText(move.from()).optionalText(move.to());
@@ -63,11 +74,13 @@ record Request(long id, boolean repeated, Sender sender, Wish wish) {
     private static Wish wish(BodyReader in) {
         int kind = in.u8();
         return switch (kind) {
-            case 1 -> new Wish.Enable(in.i32());
+            case 1 -> new Wish.Enable(in.i32(), in.u8() != 0);
             case 2 -> new Wish.SplitAt(in.longBytes());
             case 3 -> new Wish.Split(in.i32());
             case 4 -> new Wish.Move(in.i32(), in.optionalText(), in.optionalText());
             case 5 -> new Wish.Keep(in.longBytes(), in.u8() != 0);
+            case 6 -> new Wish.Balance(BalancerChange.read(in));
+            case 7 -> new Wish.Drain(in.text(), in.u8() != 0);
             case 19 -> new Wish.Cancel(in.i64());
             default -> throw new IllegalArgumentException("unknown kind of request: " + kind);
         };

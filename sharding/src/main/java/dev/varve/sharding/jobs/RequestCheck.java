@@ -2,8 +2,10 @@ package dev.varve.sharding.jobs;
 
 import static dev.varve.commands.CommandRights.shown;
 
+import dev.varve.commands.Sender;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.sharding.balance.Plan;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.jobs.Request.Wish;
@@ -17,8 +19,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Accepts or refuses one request of an operator, as a pure function of the catalogue and the reports. A refusal is a
- * {@link StoreException}. Its kind is {@code OVERLOADED} if the cause may end by itself within seconds.
+ * Accepts or refuses one request of an operator or the balancer, as a pure function of the catalogue and the reports. A
+ * refusal is a {@link StoreException}. Its kind is {@code OVERLOADED} if the cause may end by itself within seconds.
  */
 final class RequestCheck {
 
@@ -31,7 +33,20 @@ final class RequestCheck {
     private final Catalogue catalogue;
     private final Picture picture;
 
+    /** Null unless the balancer asks. */
+    private final Plan.@Nullable Step planned;
+
     RequestCheck(Request request, Catalogue catalogue, Picture picture) {
+        this(request, null, catalogue, picture);
+    }
+
+    /** Returns the check for a step of the balancer. */
+    static RequestCheck ofBalancer(Plan.Step step, Wish wish, Catalogue catalogue, Picture picture) {
+        return new RequestCheck(new Request(0, false, Sender.SYSTEM, wish), step, catalogue, picture);
+    }
+
+    private RequestCheck(Request request, Plan.@Nullable Step planned, Catalogue catalogue, Picture picture) {
+        this.planned = planned;
         this.request = request;
         this.catalogue = catalogue;
         this.picture = picture;
@@ -41,8 +56,10 @@ final class RequestCheck {
     List<Catalogue.Change> changes() {
         checkBasics(request.wish(), catalogue, picture.nodes());
         return switch (request.wish()) {
-            case Wish.Enable(int replicas) -> enable(replicas);
+            case Wish.Enable(int replicas, boolean paused) -> enable(replicas, paused);
             case Wish.SplitAt(byte[] key) -> splitAt(key);
+            case Wish.Balance(BalancerChange change) -> List.of(change.appliedTo(catalogue.balancing()));
+            case Wish.Drain(String node, boolean isDrained) -> List.of(drain(node, isDrained));
             case Wish.Cancel(long job) -> List.of(cancel(job));
             case Wish.Move move -> move(move.shard(), move.from(), move.to());
             case Wish.Keep keep -> keep.isKept() ? keep(keep.prefix()) : unkeep(keep.prefix());
@@ -54,12 +71,16 @@ final class RequestCheck {
     Order chooseKey(int shard) {
         checkBasics(request.wish(), catalogue, picture.nodes());
         NodeReport.Replica leader = splittable(listed(shard));
-        return new Order.ChooseKey(leader.node(), shard, catalogue.keptPrefixes());
+        return new Order.ChooseKey(
+                leader.node(),
+                shard,
+                planned instanceof Plan.Split split ? split.parts() : 0,
+                catalogue.keptPrefixes());
     }
 
     /** Checks what needs no reports. Any node can do that, also before all nodes know the messages of shards. */
     static void checkBasics(Wish wish, Catalogue catalogue, List<String> nodes) {
-        if (!(wish instanceof Wish.Enable(int replicas))) {
+        if (!(wish instanceof Wish.Enable(int replicas, boolean _))) {
             if (!catalogue.isEnabled()) {
                 throw invalid("the cluster has no shards", "Run 'varve shards enable' first");
             }
@@ -76,11 +97,13 @@ final class RequestCheck {
 
     // ---- Splits ----
 
-    private List<Catalogue.Change> enable(int replicas) {
+    private List<Catalogue.Change> enable(int replicas, boolean paused) {
         NodeReport.Replica leader = leader(Descriptor.ROOT);
         checkReplicas(leader, 0); // The root drops all that the child has, so nothing is rewritten.
         return List.of(
-                new Catalogue.Replicas(replicas), split(Job.Kind.ENABLE, Descriptor.ROOT, null, leader.memberNodes()));
+                new Catalogue.Replicas(replicas),
+                BalancerChange.pausing(paused).appliedTo(catalogue.balancing()),
+                split(Job.Kind.ENABLE, Descriptor.ROOT, null, leader.memberNodes()));
     }
 
     private List<Catalogue.Change> splitAt(byte[] key) {
@@ -109,7 +132,10 @@ final class RequestCheck {
         NodeReport.Replica leader = agreeingLeader(shard);
         // The two shards share their files at first. Each rewrites its part before the old files are freed.
         checkReplicas(
-                leader, Math.min(leader.report().liveBytes(), leader.report().sizeBytes()) / 2);
+                leader,
+                planned instanceof Plan.Split split
+                        ? split.childBytes()
+                        : Math.min(leader.report().liveBytes(), leader.report().sizeBytes()) / 2);
         return leader;
     }
 
@@ -215,6 +241,10 @@ final class RequestCheck {
             throw invalid(
                     "'" + to + "' is not a node of the cluster",
                     "Choose one of " + String.join(", ", picture.nodes()) + ", or add it with 'varve cluster add'");
+        } else if (to != null && catalogue.drained().contains(to)) {
+            throw invalid(
+                    "node '" + to + "' is drained",
+                    "Choose another node, or run 'varve cluster drain --stop " + to + "'");
         } else if (to == null && count <= catalogue.replicas()) {
             throw invalid(
                     "shard " + shard.id() + " needs its " + count + " replicas", "Name a node to move this one to");
@@ -262,6 +292,24 @@ final class RequestCheck {
                             (neededBytes >> 20) + 1),
                     remedy);
         }
+    }
+
+    // ---- Drains ----
+
+    private Catalogue.Drained drain(String node, boolean isDrained) {
+        long others = picture.nodes().stream()
+                .filter(other -> !other.equals(node) && !catalogue.drained().contains(other))
+                .count();
+        if (!picture.nodes().contains(node) && !catalogue.drained().contains(node)) {
+            throw invalid(
+                    "'" + node + "' is not a node of the cluster",
+                    "Choose one of " + String.join(", ", picture.nodes()));
+        } else if (isDrained && others < catalogue.replicas()) {
+            throw invalid(
+                    "each shard needs " + catalogue.replicas() + " nodes, but only " + others + " would remain",
+                    "Add a node first, with 'varve cluster add'");
+        }
+        return new Catalogue.Drained(node, isDrained);
     }
 
     // ---- Kept prefixes ----
@@ -329,7 +377,8 @@ final class RequestCheck {
                 request.sender().user(),
                 picture.nowMicros(),
                 0,
-                "");
+                "",
+                planned == null ? "" : planned.rule().label());
     }
 
     private Catalogue.Listed listed(int id) {

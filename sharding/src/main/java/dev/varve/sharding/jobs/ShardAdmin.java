@@ -44,17 +44,42 @@ public final class ShardAdmin {
      *
      * @param keeper follows the host already
      * @param blocking runs tasks that may wait for the disk
+     * @param zone that of the node, or empty
      */
     public static ShardAdmin start(
-            ShardHost host, MapKeeper keeper, Environment environment, Executor blocking, JobListener listener) {
-        JobDesk desk = new JobDesk(host, keeper, environment, blocking, listener);
+            ShardHost host,
+            MapKeeper keeper,
+            Environment environment,
+            Executor blocking,
+            String zone,
+            JobListener listener) {
+        JobDesk desk = new JobDesk(host, keeper, environment, blocking, zone, listener);
         desk.open();
         return new ShardAdmin(desk);
     }
 
-    /** Gives all keys to the first shard, with 3 or 5 replicas. That cannot be undone. */
+    /**
+     * Gives all keys to the first shard, with 3 or 5 replicas. That cannot be undone.
+     *
+     * @param paused true to pause the balancer from the start
+     */
+    public CompletableFuture<Job> enable(int replicas, boolean paused, Sender sender, long deadlineNanos) {
+        return job(new Wish.Enable(replicas, paused), sender, deadlineNanos);
+    }
+
+    /** Enables shards for a caller that places them itself, so the balancer is paused. */
     public CompletableFuture<Job> enable(int replicas, Sender sender, long deadlineNanos) {
-        return job(new Wish.Enable(replicas), sender, deadlineNanos);
+        return enable(replicas, true, sender, deadlineNanos);
+    }
+
+    /** Changes the settings of the balancer. After the answer to a pause it begins nothing more. */
+    public CompletableFuture<Void> setBalancer(BalancerChange change, Sender sender, long deadlineNanos) {
+        return request(new Wish.Balance(change), sender, deadlineNanos).thenAccept(_ -> {});
+    }
+
+    /** Lets the balancer take all replicas and the vote from a node, or use the node again. */
+    public CompletableFuture<Void> drain(String node, boolean isDrained, Sender sender, long deadlineNanos) {
+        return request(new Wish.Drain(node, isDrained), sender, deadlineNanos).thenAccept(_ -> {});
     }
 
     /** Splits the shard that has a key. The new shard begins with that key. */

@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.GrowingPause;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.CatalogueRows;
@@ -20,6 +21,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -32,7 +34,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs the jobs while one replica of the root leads. In each round it takes a {@link Picture}, decides the waiting
- * requests, and does the next {@link Action} for each shard.
+ * requests, runs the balancer, and does the next {@link Action} for each shard.
  *
  * <p>One thread makes all changes of the catalogue. It waits for each write before it decides the next one, and a write
  * commits only in the term in which it was decided. So each decision has seen all earlier ones. The thread starts with
@@ -58,6 +60,7 @@ final class ShardJobs {
 
     private static final int WAIT_CHARS_MAX = 2000;
 
+    private final ShardHost host;
     private final ShardReplica root;
     private final MapKeeper keeper;
     private final Survey survey;
@@ -67,6 +70,9 @@ final class ShardJobs {
     private final JobListener listener;
     private final OwnedThread thread = new OwnedThread("varve-shard-jobs", this::run);
     private final Map<Long, String> waits = new ConcurrentHashMap<>();
+
+    /** Belongs to the present term; null while this replica does not lead. */
+    private volatile @Nullable BalancerRun balancer;
 
     @GuardedBy("this")
     private final List<Asked> waiting = new ArrayList<>();
@@ -123,6 +129,7 @@ final class ShardJobs {
 
     /** @param rights throws unless the sender of a request may administer the cluster */
     ShardJobs(
+            ShardHost host,
             ShardReplica root,
             MapKeeper keeper,
             Survey survey,
@@ -130,6 +137,7 @@ final class ShardJobs {
             Ticker ticker,
             Consumer<Request> rights,
             JobListener listener) {
+        this.host = host;
         this.root = root;
         this.keeper = keeper;
         this.survey = survey;
@@ -155,6 +163,11 @@ final class ShardJobs {
     /** Returns what each running job waits for. */
     Map<Long, String> waits() {
         return Map.copyOf(waits);
+    }
+
+    BalancerReport balancerReport() {
+        BalancerRun present = balancer;
+        return present == null ? BalancerReport.NONE : present.report();
     }
 
     /** Takes a request. The answer has its job, or no bytes if it needs none. */
@@ -219,6 +232,7 @@ final class ShardJobs {
             term = leading;
             work.clear();
             waits.clear();
+            balancer = term == 0 ? null : new BalancerRun(host, ticker, new ForBalancer());
         }
         if (term == 0) {
             requests.forEach(asked -> asked.answer.completeExceptionally(notLeading()));
@@ -233,12 +247,43 @@ final class ShardJobs {
                 decide(requests.element(), picture);
                 requests.remove();
             }
+            balance(picture);
             keeper.catalogue().runningJobs().forEach(job -> advance(job.shard(), picture));
             for (int shard : keeper.catalogue().shards()) {
                 if (keeper.catalogue().jobOf(shard) == null) {
                     advance(shard, picture);
                 }
             }
+        }
+    }
+
+    /** No fault of the balancer may hold up the jobs. */
+    private void balance(Picture picture) {
+        try {
+            Objects.requireNonNull(balancer).round(picture);
+        } catch (StoreException e) {
+            throw e;
+        } catch (RuntimeException e) {
+            logger.warn("unexpected error in the balancer", e);
+        }
+    }
+
+    private final class ForBalancer implements BalancerRun.Jobs {
+        @Override
+        public Catalogue catalogue() {
+            return keeper.catalogue();
+        }
+
+        @Override
+        public void write(List<Catalogue.Change> changes) {
+            ShardJobs.this.write(changes);
+        }
+
+        @Override
+        public CompletableFuture<byte[]> send(Order order) {
+            CompletableFuture<byte[]> answer = ShardJobs.this.send(order);
+            var _ = answer.whenComplete((_, _) -> thread.wake());
+            return answer;
         }
     }
 
@@ -398,7 +443,7 @@ final class ShardJobs {
         logger.info(
                 "job {} ({}): {}{}",
                 job.number(),
-                job.describe(),
+                job.describe() + (job.rule().isEmpty() ? "" : ", by the rule '" + job.rule() + "'"),
                 job.step().name().toLowerCase(Locale.ROOT),
                 job.note().isEmpty() ? "" : (job.isRunning() ? ", cancelling" : ",") + " because " + job.note());
         if (!job.isRunning()) {

@@ -5,6 +5,7 @@ import dev.varve.replication.node.ReplicaReport;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.storage.KeyRange;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
@@ -19,12 +20,20 @@ import org.jspecify.annotations.Nullable;
  * @param replicas the number of replicas that each shard should have; 0 if the cluster has no shards
  * @param shards in the order of their keys. The child of a split appears once it has a leader
  * @param jobs the running jobs and the last ones that have ended, by ascending numbers
+ * @param balancer what the root's leader reports
  */
 public record ShardList(
-        int replicas, List<Shard> shards, List<byte[]> keptPrefixes, List<Progress> jobs, List<Node> nodes) {
+        int replicas,
+        List<Shard> shards,
+        List<byte[]> keptPrefixes,
+        List<Progress> jobs,
+        List<Node> nodes,
+        Catalogue.Balancing balancing,
+        BalancerReport balancer) {
 
     /** The list of a single server, and of a cluster without shards. */
-    public static final ShardList EMPTY = new ShardList(0, List.of(), List.of(), List.of(), List.of());
+    public static final ShardList EMPTY = new ShardList(
+            0, List.of(), List.of(), List.of(), List.of(), Catalogue.Balancing.DEFAULT, BalancerReport.NONE);
 
     /**
      * One shard. Its sizes are those of the leader, or else of the largest replica.
@@ -78,10 +87,29 @@ public record ShardList(
      *
      * @param replicas the number of its replicas of shards, with those that jobs are adding
      * @param roomBytes the disk space for another replica
+     * @param diskBytes the size of its disk
+     * @param zone empty if it has none, or that is unknown
+     * @param votes true if it is a voter of the root
+     * @param silence for how long the root's leader has had no answer
      */
-    public record Node(String name, boolean answers, int replicas, int replicaLimit, long roomBytes) {}
+    public record Node(
+            String name,
+            boolean answers,
+            int replicas,
+            int replicaLimit,
+            long roomBytes,
+            long diskBytes,
+            String zone,
+            boolean draining,
+            boolean votes,
+            Duration silence) {}
 
     static ShardList of(Catalogue catalogue, Picture picture) {
+        NodeReport.Replica leader = picture.leader(Descriptor.ROOT);
+        NodeReport ofLeader = leader == null ? null : picture.reports().get(leader.node());
+        BalancerReport balancer = ofLeader == null ? BalancerReport.NONE : ofLeader.balancer();
+        List<String> voters =
+                (leader != null ? leader : picture.replicas(Descriptor.ROOT).getFirst()).voters();
         return new ShardList(
                 catalogue.replicas(),
                 catalogue.listed().stream()
@@ -91,8 +119,10 @@ public record ShardList(
                 catalogue.keptPrefixes(),
                 catalogue.jobs().stream().map(job -> progress(job, picture)).toList(),
                 picture.nodes().stream()
-                        .map(node -> node(node, catalogue, picture))
-                        .toList());
+                        .map(node -> node(node, Picture.memberOn(node, voters) != null, catalogue, picture, balancer))
+                        .toList(),
+                catalogue.balancing(),
+                balancer);
     }
 
     private static Shard shard(Catalogue.Listed row, Catalogue catalogue, Picture picture) {
@@ -167,10 +197,25 @@ public record ShardList(
         return new Progress(job, target != null && target.runs() ? totalBytes : 0, totalBytes, waiting);
     }
 
-    private static Node node(String name, Catalogue catalogue, Picture picture) {
+    private static Node node(
+            String name, boolean votes, Catalogue catalogue, Picture picture, BalancerReport balancer) {
+        int replicas = catalogue.replicasOn(name);
+        boolean draining = catalogue.drained().contains(name);
+        BalancerReport.Silent silent =
+                balancer.silent().getOrDefault(name, new BalancerReport.Silent(Duration.ZERO, ""));
         NodeReport report = picture.reports().get(name);
         return report == null
-                ? new Node(name, false, catalogue.replicasOn(name), 0, 0)
-                : new Node(name, true, catalogue.replicasOn(name), report.replicaLimit(), report.roomBytes());
+                ? new Node(name, false, replicas, 0, 0, 0, silent.zone(), draining, votes, silent.time())
+                : new Node(
+                        name,
+                        true,
+                        replicas,
+                        report.replicaLimit(),
+                        report.roomBytes(),
+                        report.machine().diskBytes(),
+                        report.machine().zone(),
+                        draining,
+                        votes,
+                        Duration.ZERO);
     }
 }

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -23,6 +24,9 @@ final class SplitKey implements KeySample.Visitor {
     private static final int POINTS_MAX = 1024;
 
     private static final int ENTRIES_PER_READ = 4096;
+
+    /** Otherwise a large collection would have the keys beside it split off again and again. */
+    private static final int LEAST_PARTS = 8;
 
     private final KeySample.Gap gap;
     private List<Point> points = new ArrayList<>();
@@ -40,15 +44,26 @@ final class SplitKey implements KeySample.Visitor {
         this.gap = new KeySample.Gap(Integer.MAX_VALUE, expectedBytes / POINTS_MAX, null);
     }
 
-    /** Returns the first key of the child, or null if no key would leave data on both sides. Waits for the disk. */
-    static byte @Nullable [] choose(StateMachine state, KeyRange range, List<byte[]> keptPrefixes) throws IOException {
+    /**
+     * Returns the first key of the child, or null if no key would leave data on both sides. Waits for the disk.
+     *
+     * @param parts the child should get one of so many parts of the data, and each side must get an eighth of such a
+     *     part. With 0 it should get half, and any key will do
+     */
+    static byte @Nullable [] choose(StateMachine state, KeyRange range, int parts, List<byte[]> keptPrefixes)
+            throws IOException {
         SplitKey visitor = new SplitKey(state.sizes().space().liveBytes());
+        visit(state, range, visitor);
+        return visitor.choose(parts, keptPrefixes);
+    }
+
+    /** Shows a sample of a range to a visitor. Waits for the disk. */
+    static void visit(StateMachine state, KeyRange range, KeySample.Visitor visitor) throws IOException {
         KeySample sample = state.sample(Descriptor.start(range), range.end(), 0, visitor);
         boolean more = true;
         while (more) {
             more = sample.read(ENTRIES_PER_READ);
         }
-        return visitor.choose(keptPrefixes);
     }
 
     @Override
@@ -90,24 +105,25 @@ final class SplitKey implements KeySample.Visitor {
     }
 
     /** Of two neighbours that no kept prefix joins, the shortest key between them lies outside all kept prefixes. */
-    byte @Nullable [] choose(List<byte[]> keptPrefixes) {
+    byte @Nullable [] choose(int parts, List<byte[]> keptPrefixes) {
+        long childBytes = totalBytes / Math.max(2, parts);
+        long leastBytes = parts == 0 ? 0 : childBytes / LEAST_PARTS;
+        ToLongFunction<Point> offCentreBytes = point -> Math.abs(totalBytes - point.bytesBelow - childBytes);
         List<Point> boundaries = new ArrayList<>();
         for (int i = 1; i < points.size(); i++) {
             Point above = points.get(i);
             byte[] key = Arrays.copyOf(above.key, Arrays.mismatch(points.get(i - 1).key, above.key) + 1);
-            if (keptPrefixes.stream().noneMatch(prefix -> Catalogue.cuts(key, prefix))) {
+            if (Math.min(above.bytesBelow, totalBytes - above.bytesBelow) >= leastBytes
+                    && keptPrefixes.stream().noneMatch(prefix -> Catalogue.cuts(key, prefix))) {
                 boundaries.add(new Point(key, above.bytesBelow));
             }
         }
         return boundaries.stream()
-                .min(Comparator.<Point>comparingInt(
-                                point -> 6 * offCentreBytes(point) <= totalBytes ? point.key.length : Integer.MAX_VALUE)
-                        .thenComparingLong(this::offCentreBytes))
+                .min(Comparator.<Point>comparingInt(point -> 3 * offCentreBytes.applyAsLong(point) <= childBytes
+                                ? point.key.length
+                                : Integer.MAX_VALUE)
+                        .thenComparingLong(offCentreBytes))
                 .map(Point::key)
                 .orElse(null);
-    }
-
-    private long offCentreBytes(Point point) {
-        return Math.abs(point.bytesBelow - totalBytes / 2);
     }
 }

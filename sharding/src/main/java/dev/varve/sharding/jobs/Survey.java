@@ -5,9 +5,14 @@ import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ReplicaReport;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.NodeResources;
+import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.FileSystem;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -20,6 +25,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Makes the report of this node, and collects those of all nodes into a {@link Picture}. Thread-safe. */
 final class Survey {
@@ -34,14 +40,28 @@ final class Survey {
 
     private final ShardHost host;
     private final NodeCalls calls;
-    private final Supplier<Map<Long, String>> waits;
+    private final MapKeeper keeper;
+    private final FileSystem files;
+    private final String zone;
+    private final OwnSizes sizes;
+    private final Supplier<@Nullable ShardJobs> jobs;
     private final Set<String> silent = ConcurrentHashMap.newKeySet();
 
-    /** @param waits returns what the jobs wait for, if this node runs them */
-    Survey(ShardHost host, NodeCalls calls, Supplier<Map<Long, String>> waits) {
+    /** @param jobs returns those of the root's present replica, which have something to report while it leads */
+    Survey(
+            ShardHost host,
+            MapKeeper keeper,
+            NodeCalls calls,
+            Environment environment,
+            String zone,
+            Supplier<@Nullable ShardJobs> jobs) {
         this.host = host;
         this.calls = calls;
-        this.waits = waits;
+        this.keeper = keeper;
+        this.files = environment.files();
+        this.zone = zone;
+        this.sizes = new OwnSizes(host, calls, environment.ticker());
+        this.jobs = jobs;
         calls.handle(MessageIds.SHARD_REPORT, question -> CompletableFuture.completedFuture(own().encode()));
     }
 
@@ -119,7 +139,25 @@ final class Survey {
         NodeResources resources = store.state().resources();
         long roomBytes =
                 ofRoot.usableBytes() - (long) LOG_SEGMENTS * store.options().segmentBytes();
+        ShardJobs present = jobs.get();
         return new NodeReport(
-                resources.replicaLimit(), resources.splitLimit(), Math.max(0, roomBytes), replicas, waits.get());
+                resources.replicaLimit(),
+                resources.splitLimit(),
+                Math.max(0, roomBytes),
+                replicas,
+                present == null ? Map.of() : present.waits(),
+                machine(store.directory()),
+                sizes.of(replicas.values(), keeper.catalogue().balancing()),
+                present == null ? BalancerReport.NONE : present.balancerReport());
+    }
+
+    /** A disk that cannot be measured has no room either, so it gets no replica. */
+    private NodeReport.Machine machine(Path data) {
+        try {
+            long diskBytes = files.totalBytes(data);
+            return new NodeReport.Machine(zone, diskBytes, diskBytes == 0 ? 0 : files.usableBytes(data));
+        } catch (IOException e) {
+            return new NodeReport.Machine(zone, 0, 0);
+        }
     }
 }

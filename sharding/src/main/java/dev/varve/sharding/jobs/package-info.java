@@ -7,6 +7,7 @@
  *
  * <p>The decisions are pure functions of the catalogue and the picture: {@code RequestCheck} accepts or refuses a
  * request, {@code JobSteps} continues a job, and {@code Upkeep} looks after the shards without one.
+ * {@code BalancerRun} begins the jobs that the {@link dev.varve.sharding.balance.Balancer} wants.
  */
 @NullMarked
 package dev.varve.sharding.jobs;

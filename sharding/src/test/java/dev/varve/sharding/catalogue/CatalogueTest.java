@@ -9,6 +9,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -43,11 +44,15 @@ class CatalogueTest {
         assertThat(row(new Catalogue.Replicas(3))).isEqualTo("0c 0103000000");
         assertThat(row(new Catalogue.Kept(new byte[] {'p'}, true))).isEqualTo("0e70 01");
         assertThat(row(new Catalogue.Kept(new byte[] {'p'}, false))).isEqualTo("0e70 ");
+        assertThat(row(Catalogue.Balancing.DEFAULT))
+                .isEqualTo("0c01 0100" + "0000000004000000" + "c027090000000000" + "c027090000000000");
+        assertThat(row(new Catalogue.Drained("a", true))).isEqualTo("0c0261 01");
+        assertThat(row(new Catalogue.Drained("a", false))).isEqualTo("0c0261 ");
         assertThat(row(new Catalogue.Forgotten(5))).isEqualTo("0f0000000000000005 ");
         assertThat(row(split(5)))
                 .isEqualTo("0f0000000000000005 01" + "0500000000000000" + "0700000000000000" + "050053504c4954"
                         + "04004c494e4b" + "01000000" + "02000000" + "01010000006b" + "01000000010061" + "00"
-                        + "01010062" + "010075" + "0300000000000000" + "0000000000000000" + "0000");
+                        + "01010062" + "010075" + "0300000000000000" + "0000000000000000" + "0000" + "0000");
     }
 
     @Test
@@ -55,6 +60,8 @@ class CatalogueTest {
         Descriptor root = Descriptor.UNSHARDED.split(null, 1, List.of("a:1"));
         for (Catalogue.Change change : List.of(
                 new Catalogue.Replicas(5),
+                new Catalogue.Balancing(true, 7, Duration.ofSeconds(1), Duration.ofDays(2)),
+                new Catalogue.Drained("n-1", true),
                 new Catalogue.Listed(root.first(root.children().getFirst()), List.of("a:1", "b:2")),
                 new Catalogue.Kept(new byte[] {0, -1}, true),
                 split(1).cancelled(9, "why"))) {

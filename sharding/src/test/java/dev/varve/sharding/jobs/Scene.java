@@ -30,6 +30,8 @@ final class Scene {
     long nowMicros = 1;
     int replicaLimit = 8;
     long roomBytes = 1 << 30;
+    final Map<String, String> zones = new HashMap<>();
+    final Map<Integer, Long> ownBytes = new HashMap<>();
     final Set<String> silent = new HashSet<>();
     private final Map<String, Map<Integer, Fake>> replicas = new HashMap<>();
 
@@ -120,8 +122,15 @@ final class Scene {
             on(node).forEach((shard, fake) -> reported.put(
                     shard,
                     new NodeReport.Replica(node, report(shard, fake), fake.descriptor, fake.leads, fake.halted)));
-            NodeReport report =
-                    new NodeReport(replicaLimit, replicaLimit * 3 / 4, roomBytes, reported, Map.of(1L, "w"));
+            NodeReport report = new NodeReport(
+                    replicaLimit,
+                    replicaLimit * 3 / 4,
+                    roomBytes,
+                    reported,
+                    Map.of(1L, "w"),
+                    new NodeReport.Machine(zones.getOrDefault(node, ""), 2 * roomBytes, roomBytes),
+                    ownBytes,
+                    BalancerReport.NONE);
             if (!silent.contains(node)) {
                 reports.put(node, NodeReport.decode(node, report.encode()));
             }

@@ -4,6 +4,7 @@ import static dev.varve.sharding.jobs.Scene.bytes;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -19,7 +20,7 @@ class SplitKeyTest {
     }
 
     private @Nullable String choice(String... kept) {
-        byte[] key = sample.choose(Stream.of(kept).map(Scene::bytes).toList());
+        byte[] key = sample.choose(0, Stream.of(kept).map(Scene::bytes).toList());
         return key == null ? null : new String(key, UTF_8);
     }
 
@@ -48,6 +49,21 @@ class SplitKeyTest {
         sample.key(bytes("ab"), 500, 1);
         sample.key(bytes("c"), 500, 1);
         assertThat(choice()).isEqualTo("ab");
+    }
+
+    @Test
+    void theChildOfAVeryLargeShardGetsOnePart() {
+        keys("k", 100_000);
+        assertThat(sample.choose(10, List.of())).asString(UTF_8).isEqualTo("k109");
+    }
+
+    @Test
+    void theBalancerSplitsNoCrumbsOffALargeCollection() {
+        sample.key(bytes("a"), 10, 1);
+        sample.row(bytes("a"), 1000, 1000);
+        keys("b", 100);
+        assertThat(choice()).isEqualTo("b");
+        assertThat(sample.choose(2, List.of())).isNull();
     }
 
     @Test

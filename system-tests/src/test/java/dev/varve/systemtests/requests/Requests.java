@@ -237,6 +237,9 @@ final class Requests {
             ADMIN POST /v1/shards/split?key=$key&shard=$text
             ADMIN POST /v1/shards/move?shard=$text&from=$text&to=$text
             ADMIN POST /v1/shards/cancel?job=$text
+            ADMIN POST /v1/shards/balancer?rest=$text
+            ADMIN PUT /v1/shards/drained?id=$text
+            ADMIN DELETE /v1/shards/drained?id=$text
             ADMIN PUT /v1/shards/kept?prefix=$prefix
             ADMIN DELETE /v1/shards/kept?prefix=$prefix
             ADMIN POST /v1/admin/scrub

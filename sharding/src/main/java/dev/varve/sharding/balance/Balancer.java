@@ -1,0 +1,452 @@
+package dev.varve.sharding.balance;
+
+import static java.util.Comparator.comparingDouble;
+import static java.util.Comparator.comparingInt;
+import static java.util.Comparator.comparingLong;
+
+import dev.varve.sharding.balance.ClusterPicture.Shard;
+import dev.varve.sharding.balance.Plan.Cause;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Chooses the next splits, moves and transfers. The {@linkplain Rule rules} take their turns in order. So a later rule
+ * gets only the shards and nodes that the earlier ones have left idle.
+ *
+ * <p>The rules cannot undo each other. No move from a running node adds to the replicas that share a zone. Only a full
+ * disk is relieved, by a node that stays emptier, and the rules that even things out fill no disk that far.
+ */
+public final class Balancer {
+
+    /** A disk is relieved only by one that is emptier by this part. Otherwise every write could cause a move. */
+    private static final double LEAST_GAP = 0.05;
+
+    /** A node blames empty shards for its limit if they are this fraction (1/4) of its replicas. */
+    private static final int EMPTY_PARTS = 4;
+
+    private static final int REASONS_MAX = 4;
+
+    private final Draft draft;
+    private final List<Shard> shards;
+    private final int replicas;
+    private final Set<Integer> empty;
+
+    /** True if an urgent move waits for a busy node. Moves that can wait must then not take its turn. */
+    private boolean waiting;
+
+    private Balancer(ClusterPicture picture) {
+        this.draft = new Draft(picture);
+        this.shards = picture.shards();
+        this.replicas = picture.replicas();
+        this.empty = picture.emptyShards().stream().map(Shard::id).collect(Collectors.toSet());
+    }
+
+    /** Returns the steps that can begin now. Equal pictures give equal plans. */
+    public static Plan plan(ClusterPicture picture) {
+        return new Balancer(picture).plan();
+    }
+
+    private Plan plan() {
+        RootVotes.plan(draft);
+        replace();
+        count();
+        zones();
+        drain();
+        size();
+        space();
+        if (!waiting) {
+            spread();
+        }
+        leaders();
+        return draft.plan();
+    }
+
+    // ---- The rules ----
+
+    private void replace() {
+        List<Shard> damaged = fewestSurvivorsFirst(shardsOn(host -> host.lost));
+        if (!damaged.isEmpty() && draft.hasTooManySilent()) {
+            draft.obstacle(
+                    Rule.REPLACE,
+                    Cause.TOO_MANY_SILENT,
+                    0,
+                    null,
+                    () -> "More than a third of the nodes do not answer, so no replica is replaced. Start them, or run"
+                            + " 'varve cluster drain' for each node that is gone for good.");
+            return;
+        }
+        for (Shard shard : damaged) {
+            draft.voters(shard).stream().filter(host -> host.lost).forEach(host -> leave(Rule.REPLACE, shard, host));
+        }
+    }
+
+    private void count() {
+        for (Shard shard : fewestSurvivorsFirst(
+                shards.stream().filter(each -> each.voters().size() != replicas))) {
+            List<Host> voters = draft.voters(shard);
+            if (draft.isIdle(shard) && voters.size() < replicas) {
+                copy(Rule.COUNT, shard, null);
+            } else if (draft.isIdle(shard)
+                    && shard.isWhole()
+                    && shard.past().resting().isEmpty()) {
+                voters.stream()
+                        .max(Comparator.<Host, Boolean>comparing(host -> host.draining)
+                                .thenComparingInt(host -> host.neighbours(voters, host))
+                                .thenComparingInt(Host::replicas))
+                        .ifPresent(host -> draft.move(Rule.COUNT, shard, host, null));
+            }
+        }
+    }
+
+    private void zones() {
+        List<Host> oneOfEach = List.copyOf(draft.usable.stream()
+                .collect(Collectors.toMap(host -> host.zone, host -> host, (first, _) -> first))
+                .values());
+        for (Shard shard : shards) {
+            List<Host> voters = draft.voters(shard);
+            if (sharesZone(voters) && shard.isWhole() && draft.isIdle(shard) && voters.size() == replicas) {
+                voters.stream()
+                        .filter(from -> !rests(shard, from))
+                        .filter(from -> oneOfEach.stream().anyMatch(to -> zoneCost(shard, from, to) < 0))
+                        .filter(from ->
+                                others(shard).stream().anyMatch(to -> to.isUsable() && zoneCost(shard, from, to) < 0))
+                        .max(Comparator.<Host>comparingInt(from -> from.neighbours(voters, from))
+                                .thenComparing(from -> from.draining)
+                                .thenComparingInt(Host::replicas))
+                        .ifPresent(from -> copy(Rule.ZONES, shard, from));
+            }
+        }
+    }
+
+    private static boolean sharesZone(List<Host> voters) {
+        for (Host voter : voters) {
+            if (voter.neighbours(voters, voter) > 0) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private void drain() {
+        for (Shard shard : fewestSurvivorsFirst(shardsOn(host -> host.draining))) {
+            draft.voters(shard).stream()
+                    .filter(host -> host.draining)
+                    .sorted(Comparator.comparing(host -> host.answers))
+                    .forEach(host -> leave(Rule.DRAIN, shard, host));
+        }
+        for (Host from : draft.hosts) {
+            if (from.draining) {
+                handOver(Rule.DRAIN, from, _ -> true, _ -> true);
+            }
+        }
+    }
+
+    private void size() {
+        shards.stream()
+                .filter(shard -> shard.ownBytes() > draft.splitBytes && shard.isWhole() && draft.isIdle(shard))
+                .sorted(comparingLong(Shard::ownBytes).reversed())
+                .forEach(this::split);
+    }
+
+    /** A very large shard gives up small parts, since each of them needs little space, and can be moved. */
+    private void split(Shard shard) {
+        long childBytes = (shard.ownBytes() > 2 * draft.splitBytes ? draft.splitBytes : shard.ownBytes()) / 2;
+        List<Host> voters = draft.voters(shard);
+        if (shard.past().keyless()) {
+            cannotSplit(
+                    Cause.NO_KEY,
+                    shard,
+                    null,
+                    "nearly all its data is one collection or one kept prefix. Spread the data over more keys, or run"
+                            + " 'varve shards keep --stop'.");
+            return;
+        }
+        for (Host host : voters) {
+            if (host.held >= host.capacity.splitLimit()) {
+                makePlace(shard, host);
+                return;
+            } else if (!host.hasRoomFor(childBytes)) {
+                if (!host.splits && host.outgoingBytes == 0) {
+                    cannotSplit(
+                            Cause.NO_ROOM,
+                            shard,
+                            host,
+                            "the disk of '" + host.name + "' is too full. Free some space there, or add a node.");
+                }
+                return;
+            }
+        }
+        if (shard.current().size() == voters.size() && voters.stream().noneMatch(host -> host.splits)) {
+            draft.split(shard, childBytes);
+        }
+    }
+
+    /** Moves a replica away from a node that has no place for the child of a split. */
+    private void makePlace(Shard shard, Host full) {
+        List<Host> targets = targets(shard, full, Host.CROWDED).stream()
+                .filter(Host::hasSparePlaces)
+                .toList();
+        if (full.splits || full.replicas() < full.capacity.splitLimit()) {
+            return; // The next plan will know more.
+        } else if (targets.isEmpty()) {
+            long empties = full.shards.stream()
+                    .filter(each -> empty.contains(each.id()))
+                    .count();
+            boolean blamed = empties * EMPTY_PARTS >= full.held;
+            cannotSplit(
+                    blamed ? Cause.EMPTY_SHARDS : Cause.REPLICA_LIMIT,
+                    shard,
+                    full,
+                    "'" + full.name + "' has " + full.held + " replicas, and splits stop at "
+                            + full.capacity.splitLimit() + ". "
+                            + (blamed ? empties + " of them are empty, and shards are never merged. " : "")
+                            + "Add a node, or raise a small --memory.");
+        } else if (!rests(shard, full)) {
+            var _ = moveToBest(Rule.SIZE, shard, full, targets);
+        }
+    }
+
+    private void cannotSplit(Cause cause, Shard shard, @Nullable Host host, String why) {
+        draft.obstacle(
+                Rule.SIZE,
+                cause,
+                shard.id(),
+                host,
+                () -> "Shard " + shard.id() + " is too large, and cannot be split: " + why);
+    }
+
+    private void space() {
+        for (Host from : sorted(draft.usable, comparingDouble(host -> -host.fullness(0)))) {
+            if (from.fullness(0) > Host.CROWDED && !relieve(from) && from.outgoingBytes == 0) {
+                draft.obstacle(
+                        Rule.SPACE,
+                        Cause.NO_TARGET,
+                        0,
+                        from,
+                        () -> "The disk of '" + from.name + "' is " + Math.round(100 * from.fullness(0))
+                                + " % full, and no emptier node can take one of its replicas. Add a node.");
+            }
+        }
+    }
+
+    /** Moves the largest replica that leaves a node the fuller one. Returns false if none could, not even later. */
+    private boolean relieve(Host from) {
+        List<Host> emptier = draft.usable.stream()
+                .filter(to -> to.fullness(0) + LEAST_GAP <= from.fullness(0))
+                .toList();
+        boolean possible = false;
+        for (Shard shard : sorted(from.shards, comparingLong(each -> -each.sizeBytes()))) {
+            List<Host> targets = emptier.stream()
+                    .filter(to -> to.fullness(shard.sizeBytes()) <= from.fullness(-shard.sizeBytes()))
+                    .filter(to -> accepts(shard, from, to, Host.FULL))
+                    .toList();
+            if (!targets.isEmpty() && !empty.contains(shard.id())) {
+                possible = true;
+                if (mayMove(shard, from) && moveToBest(Rule.SPACE, shard, from, targets)) {
+                    break;
+                }
+            }
+        }
+        return possible;
+    }
+
+    private void spread() {
+        // Most pairs of nodes differ in their zones, and have no replica to exchange. That is found out only once.
+        record Way(Host from, String zone) {}
+        Map<Way, List<Shard>> candidates = new HashMap<>();
+        List<Host> sources = sorted(draft.usable, comparingInt(host -> -host.replicas()));
+        for (Host to : sorted(draft.usable, comparingInt(Host::replicas))) {
+            if (to.hasSparePlaces() && to.staysBelow(Host.ROOMY, 0)) {
+                for (Host from : sources) {
+                    if (!to.receives && from.replicas() >= to.replicas() + 2) {
+                        spread(
+                                from,
+                                to,
+                                candidates.computeIfAbsent(
+                                        new Way(from, to.zone),
+                                        _ -> from.shards.stream()
+                                                .filter(shard -> zoneCost(shard, from, to) <= 0)
+                                                .toList()));
+                    }
+                }
+            }
+        }
+    }
+
+    /** Takes a replica of such a size that the disks even out together with the numbers. */
+    private void spread(Host from, Host to, List<Shard> candidates) {
+        long idealBytes = (from.usedBytes() - to.usedBytes()) / (from.replicas() - to.replicas());
+        candidates.stream()
+                .filter(shard -> mayMove(shard, from) && draft.canCopy(shard, to))
+                .filter(shard -> accepts(shard, from, to, Host.ROOMY))
+                .min(comparingLong(shard -> Math.abs(shard.sizeBytes() - idealBytes)))
+                .ifPresent(shard -> draft.move(Rule.SPREAD, shard, from, to));
+    }
+
+    /** A leader with a full disk hands over by itself, so such a node gets none. */
+    private void leaders() {
+        for (Host from : sorted(draft.usable, comparingInt(host -> -host.leads))) {
+            handOver(
+                    Rule.LEADERS,
+                    from,
+                    shard -> shard.isWhole() && !shard.past().leaderRests(),
+                    to -> to.leads + 2 <= from.leads && to.staysBelow(Host.FULL, 0));
+        }
+    }
+
+    // ---- Their steps ----
+
+    /** Takes a replica from a node that is lost or drained. A surplus one needs no replacement. */
+    private void leave(Rule rule, Shard shard, Host from) {
+        int count = shard.voters().size();
+        int others = shard.running().size() - (shard.running().contains(from.name) ? 1 : 0);
+        if (shard.leader() == null && shard.running().size() <= count / 2) {
+            draft.obstacle(
+                    rule,
+                    Cause.NO_MAJORITY,
+                    shard.id(),
+                    from,
+                    () -> "The replica of shard " + shard.id() + " on '" + from.name + "' cannot be replaced, since"
+                            + " too few replicas of that shard run. Start their nodes.");
+        } else if (!draft.isIdle(shard) || others + 1 <= count / 2) {
+            return;
+        } else if (count > replicas && others > (count - 1) / 2 && (!from.answers || others >= replicas)) {
+            draft.move(rule, shard, from, null);
+        } else {
+            copy(rule, shard, from);
+        }
+    }
+
+    /** Gives a shard a new replica that it needs, in the zone that has the fewest. Waits if those nodes are busy. */
+    private void copy(Rule rule, Shard shard, @Nullable Host from) {
+        int costMax = rule == Rule.ZONES ? -1 : from != null && from.answers ? 0 : Integer.MAX_VALUE;
+        List<Host> targets = others(shard).stream()
+                .filter(to -> to.refusal(shard) == null && zoneCost(shard, from, to) <= costMax)
+                .toList();
+        int least =
+                targets.stream().mapToInt(to -> zoneCost(shard, from, to)).min().orElse(0);
+        if (targets.isEmpty()) {
+            draft.obstacle(rule, Cause.NO_TARGET, shard.id(), from, () -> noTarget(shard, from));
+        } else {
+            waiting |= !moveToBest(
+                    rule,
+                    shard,
+                    from,
+                    targets.stream()
+                            .filter(to -> zoneCost(shard, from, to) == least)
+                            .toList());
+        }
+    }
+
+    private String noTarget(Shard shard, @Nullable Host from) {
+        List<String> reasons = sorted(others(shard), Comparator.comparing(host -> host.refusal(shard) == null)).stream()
+                .map(host -> "'" + host.name + "' "
+                        + (host.refusal(shard) == null ? "is in the zone of another replica" : host.refusal(shard)))
+                .toList();
+        return "No node can take "
+                + (from == null
+                        ? "a further replica of shard " + shard.id()
+                        : "the replica of shard " + shard.id() + " from '" + from.name + "'")
+                + ": "
+                + (reasons.isEmpty()
+                        ? "all nodes have one"
+                        : reasons.stream().limit(REASONS_MAX).collect(Collectors.joining(", ")))
+                + (reasons.size() > REASONS_MAX
+                        ? ", and " + (reasons.size() - REASONS_MAX) + " more cannot either"
+                        : "")
+                + ". Add a node, or choose one with 'varve shards move'.";
+    }
+
+    /** Prefers a roomy disk, and then few replicas. Returns false if all targets are busy. */
+    private boolean moveToBest(Rule rule, Shard shard, @Nullable Host from, List<Host> targets) {
+        Host best = targets.stream()
+                .filter(to -> draft.canCopy(shard, to))
+                .min(Comparator.<Host>comparingDouble(to -> Math.max(Host.ROOMY, to.fullness(shard.sizeBytes())))
+                        .thenComparingInt(Host::replicas)
+                        .thenComparingDouble(to -> to.fullness(shard.sizeBytes())))
+                .orElse(null);
+        if (best != null) {
+            draft.move(rule, shard, from, best);
+        }
+        return best != null;
+    }
+
+    /** Transfers one shard of a leader, to the node that leads the fewest. */
+    private void handOver(Rule rule, Host from, Predicate<Shard> mayChange, Predicate<Host> mayLead) {
+        record Heir(Shard shard, Host host) {}
+        from.shards.stream()
+                .filter(shard -> !from.transfers && from.name.equals(shard.leader()))
+                .filter(shard -> draft.isIdle(shard) && mayChange.test(shard))
+                .flatMap(shard -> draft.voters(shard).stream()
+                        .filter(to -> to.isUsable() && !to.transfers && mayLead.test(to))
+                        .filter(to -> shard.current().contains(to.name))
+                        .map(to -> new Heir(shard, to)))
+                .min(comparingInt(heir -> heir.host.leads))
+                .ifPresent(heir -> draft.lead(rule, heir.shard, from, heir.host));
+    }
+
+    // ---- Their limits ----
+
+    /** Returns whether a replica may move although its shard does not need that. */
+    private boolean mayMove(Shard shard, Host from) {
+        return shard.isWhole()
+                && draft.isIdle(shard)
+                && shard.leftovers().isEmpty()
+                && !rests(shard, from)
+                && !draft.isUncollected(shard);
+    }
+
+    private static boolean rests(Shard shard, Host host) {
+        return shard.past().resting().contains(host.name);
+    }
+
+    private List<Host> targets(Shard shard, Host from, double fullnessMax) {
+        return draft.usable.stream()
+                .filter(to -> accepts(shard, from, to, fullnessMax))
+                .toList();
+    }
+
+    private boolean accepts(Shard shard, Host from, Host to, double fullnessMax) {
+        return to.staysBelow(fullnessMax, shard.sizeBytes())
+                && to.refusal(shard) == null
+                && !shard.voters().contains(to.name)
+                && zoneCost(shard, from, to) <= 0;
+    }
+
+    /** Returns by how much a move raises the number of pairs of replicas that share a zone. */
+    private int zoneCost(Shard shard, @Nullable Host from, Host to) {
+        List<Host> voters = draft.voters(shard);
+        return to.neighbours(voters, from) - (from == null ? 0 : from.neighbours(voters, from));
+    }
+
+    private List<Host> others(Shard shard) {
+        return draft.hosts.stream()
+                .filter(host -> !shard.voters().contains(host.name))
+                .toList();
+    }
+
+    private Stream<Shard> shardsOn(Predicate<Host> filter) {
+        return draft.hosts.stream()
+                .filter(filter)
+                .flatMap(host -> host.shards.stream())
+                .distinct();
+    }
+
+    private static List<Shard> fewestSurvivorsFirst(Stream<Shard> some) {
+        return some.sorted(
+                        Comparator.<Shard>comparingInt(shard -> shard.running().size())
+                                .thenComparingLong(shard -> -shard.sizeBytes()))
+                .toList();
+    }
+
+    private static <T> List<T> sorted(List<T> all, Comparator<T> order) {
+        return all.stream().sorted(order).toList();
+    }
+}

@@ -1,0 +1,114 @@
+package dev.varve.sharding.balance;
+
+import dev.varve.sharding.catalogue.Catalogue;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * All that the balancer knows of a cluster. Replicas are named by their nodes.
+ *
+ * @param replicas how many each shard should have
+ * @param nodes includes each node that a group or a job names
+ */
+public record ClusterPicture(
+        Catalogue.Balancing settings, int replicas, List<Node> nodes, Root root, List<Shard> shards) {
+
+    /** A shard is split before it exceeds this fraction (1/8) of the smallest disk. */
+    private static final int DISK_PARTS = 8;
+
+    /** A shard is empty below this fraction of the size at which it would be split. */
+    private static final int EMPTY_PARTS = 1024;
+
+    /**
+     * One node.
+     *
+     * @param zone empty if it has none. It then shares a zone with no other node
+     * @param silence for how long it has not answered; null if it answers
+     * @param replicas how many it holds, with those that running jobs add
+     */
+    public record Node(
+            String name, String zone, @Nullable Duration silence, boolean draining, int replicas, Capacity capacity) {}
+
+    /**
+     * What a node can hold.
+     *
+     * @param diskBytes 0 if the size of the disk is unknown
+     * @param roomBytes the part of the free space that a new replica may take
+     * @param splitLimit the most replicas that splits may give it
+     */
+    public record Capacity(long diskBytes, long freeBytes, long roomBytes, int replicaLimit, int splitLimit) {
+        /** The capacity of a silent node. */
+        public static final Capacity UNKNOWN = new Capacity(0, 0, 0, 0, 0);
+    }
+
+    /**
+     * The members of the root. All other nodes are learners.
+     *
+     * @param current the voters and learners that are up to date
+     * @param changing true while its members are being changed
+     */
+    public record Root(String leader, List<String> voters, Set<String> current, boolean changing) {}
+
+    /**
+     * One shard.
+     *
+     * @param running the voters that take part in the group
+     * @param current those of them that are up to date
+     * @param leftovers the nodes that have yet to delete an old replica
+     * @param sizeBytes the size of its files, which a move copies
+     * @param ownBytes the size of its own keys; negative if that is unknown
+     * @param job null unless it has a job, or its members are changing
+     */
+    public record Shard(
+            int id,
+            List<String> voters,
+            Set<String> running,
+            Set<String> current,
+            Set<String> leftovers,
+            @Nullable String leader,
+            long sizeBytes,
+            long ownBytes,
+            @Nullable Work job,
+            Past past) {
+
+        boolean isWhole() {
+            return leader != null && running.size() == voters.size();
+        }
+    }
+
+    /**
+     * A running job. Only a move names nodes.
+     *
+     * @param missingBytes how much the target has yet to fetch
+     */
+    public record Work(@Nullable String from, @Nullable String to, long missingBytes) {}
+
+    /**
+     * What has happened to a shard within the time of a rest.
+     *
+     * @param resting the replicas that were moved. After a job of an operator, all of them
+     * @param avoided the targets of cancelled moves
+     * @param keyless true if no key for a split was found
+     */
+    public record Past(Set<String> resting, Set<String> avoided, boolean leaderRests, boolean keyless) {
+        public static final Past NONE = new Past(Set.of(), Set.of(), false, false);
+    }
+
+    /** Returns the size above which a shard is split. */
+    public long splitBytes() {
+        return nodes.stream()
+                .filter(node -> !node.draining && node.capacity.diskBytes > 0)
+                .mapToLong(node -> node.capacity.diskBytes / DISK_PARTS)
+                .reduce(settings.maxShardBytes(), Math::min);
+    }
+
+    /** Returns the shards that have almost no data. */
+    public List<Shard> emptyShards() {
+        long leastBytes = splitBytes() / EMPTY_PARTS;
+        return shards.stream()
+                .filter(shard -> shard.ownBytes >= 0 && shard.ownBytes < leastBytes)
+                .toList();
+    }
+}

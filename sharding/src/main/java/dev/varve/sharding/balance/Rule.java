@@ -1,0 +1,28 @@
+package dev.varve.sharding.balance;
+
+import java.util.Locale;
+
+/** The rules of the balancer, the most urgent one first. */
+public enum Rule {
+    /** Takes replicas and votes from nodes that have been silent for long. */
+    REPLACE,
+    /** Gives each shard its number of replicas, and the root five voters. */
+    COUNT,
+    /** Spreads the replicas of a shard, and the voters of the root, over the zones. */
+    ZONES,
+    /** Takes replicas, leaders and votes from the nodes that an operator drains. */
+    DRAIN,
+    /** Splits large shards. */
+    SIZE,
+    /** Relieves full disks. */
+    SPACE,
+    /** Gives the nodes equally many replicas. */
+    SPREAD,
+    /** Lets the nodes lead equally many shards. */
+    LEADERS;
+
+    /** Returns the name for people, and for the rows of jobs. */
+    public String label() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+}

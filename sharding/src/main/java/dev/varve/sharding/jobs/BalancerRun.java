@@ -1,0 +1,193 @@
+package dev.varve.sharding.jobs;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.sharding.balance.Balancer;
+import dev.varve.sharding.balance.ClusterPicture;
+import dev.varve.sharding.balance.Plan;
+import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.jobs.Request.Wish;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.io.Ticker;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Runs the {@link Balancer} in one term of the root's leader, and begins its steps. A split or move passes the same
+ * {@link RequestCheck} as that of an operator. A step that fails is dropped, and a later plan has it again. Used by the
+ * thread of {@link ShardJobs}; any thread may ask for the {@link #report}.
+ */
+final class BalancerRun {
+
+    private static final Logger logger = LoggerFactory.getLogger(BalancerRun.class);
+
+    private static final Duration INTERVAL = Duration.ofSeconds(5);
+
+    private final ShardHost host;
+    private final Ticker ticker;
+    private final Jobs jobs;
+    private final BalancerMemory memory = new BalancerMemory();
+
+    /** The searches for the keys of splits, by shard. */
+    private final Map<Integer, Search> searches = new HashMap<>();
+
+    private CompletableFuture<?> voteChange = CompletableFuture.completedFuture(null);
+
+    /** The catalogue after the last plan. Any change of it makes the next plan due. */
+    private @Nullable Catalogue planned;
+
+    private long dueNanos;
+    private volatile BalancerReport report = BalancerReport.NONE;
+
+    /** What the balancer needs of {@link ShardJobs}. */
+    interface Jobs {
+        Catalogue catalogue();
+
+        /** Returns when the catalogue has the changes, or throws. */
+        void write(List<Catalogue.Change> changes);
+
+        CompletableFuture<byte[]> send(Order order);
+    }
+
+    /** @param version that of the shard's descriptor at the start */
+    private record Search(long version, CompletableFuture<byte[]> key) {}
+
+    BalancerRun(ShardHost host, Ticker ticker, Jobs jobs) {
+        this.host = host;
+        this.ticker = ticker;
+        this.jobs = jobs;
+    }
+
+    /** Returns the longest time between two plans. Short waits shorten it. */
+    static Duration interval(Catalogue.Balancing settings) {
+        return Collections.min(List.of(
+                INTERVAL, settings.rest().dividedBy(2), settings.replaceAfter().dividedBy(2)));
+    }
+
+    BalancerReport report() {
+        return report;
+    }
+
+    /** Takes note of a survey, and makes a plan if one is due. */
+    void round(Picture picture) {
+        List<Catalogue.Change> removed = jobs.catalogue().drained().stream()
+                .filter(node -> !picture.nodes().contains(node) && host.isRemoved(node))
+                .<Catalogue.Change>map(node -> new Catalogue.Drained(node, false))
+                .toList();
+        if (!removed.isEmpty()) { // A later node may have the same name.
+            jobs.write(removed);
+        }
+        Catalogue catalogue = jobs.catalogue();
+        NodeReport.Replica root = picture.replica(host.node(), Descriptor.ROOT);
+        long now = ticker.nanos();
+        memory.observe(catalogue, picture, now);
+        boolean isDue = !catalogue.equals(planned)
+                || now - dueNanos >= 0
+                || searches.values().stream().anyMatch(search -> search.key.isDone());
+        Job ofRoot = catalogue.jobOf(Descriptor.ROOT);
+        if (isDue && root != null && ofRoot == null && catalogue.isEnabled()) {
+            plan(memory.picture(catalogue, picture, root, !voteChange.isDone() || host.admitsNode()), picture);
+            planned = jobs.catalogue();
+            dueNanos = now + interval(catalogue.balancing()).toNanos();
+        }
+    }
+
+    private void plan(ClusterPicture cluster, Picture picture) {
+        Plan plan = Balancer.plan(cluster);
+        publish(cluster, plan);
+        Map<Integer, Search> ended = new HashMap<>(searches);
+        ended.values().removeIf(search -> !search.key.isDone());
+        searches.keySet().removeAll(ended.keySet());
+        for (Plan.Step step : plan.steps()) {
+            List<Catalogue.Change> changes = List.of();
+            try {
+                changes = begin(step, picture, ended.get(step.shard()));
+            } catch (StoreException e) {
+                logger.debug("the balancer cannot {} now: {}", step.describe(), e.getMessage());
+            }
+            if (!changes.isEmpty()) {
+                jobs.write(changes);
+            }
+        }
+    }
+
+    private void publish(ClusterPicture cluster, Plan plan) {
+        Map<String, BalancerReport.Silent> silent = new HashMap<>();
+        for (ClusterPicture.Node node : cluster.nodes()) {
+            Duration silence = node.silence();
+            if (silence != null) {
+                silent.put(node.name(), new BalancerReport.Silent(silence, node.zone()));
+            }
+        }
+        report = new BalancerReport(cluster.splitBytes(), cluster.emptyShards().size(), plan.obstacles(), silent);
+    }
+
+    /** Returns the row of the job for a step, or none if the step is no job, or none yet. */
+    private List<Catalogue.Change> begin(Plan.Step step, Picture picture, @Nullable Search ended) {
+        switch (step) {
+            case Plan.Move move -> {
+                Wish wish = new Wish.Move(move.shard(), move.from(), move.to());
+                return RequestCheck.ofBalancer(step, wish, jobs.catalogue(), picture)
+                        .changes();
+            }
+            case Plan.Split split -> {
+                return split(split, picture, ended);
+            }
+            case Plan.Lead lead -> {
+                memory.transferred(lead.shard(), picture.nowMicros());
+                var _ = logged(step, jobs.send(new Order.Transfer(lead.from(), lead.shard(), lead.to())));
+            }
+            case Plan.Vote vote ->
+                voteChange = logged(step, NodeCalls.ended(done -> host.setVote(vote.node(), vote.votes(), done)));
+        }
+        return List.of();
+    }
+
+    private static CompletableFuture<?> logged(Plan.Step step, CompletableFuture<byte[]> change) {
+        logger.info("the balancer's rule '{}' will {}", step.rule().label(), step.describe());
+        return change.whenComplete((_, failure) -> {
+            if (failure != null) {
+                logger.info(
+                        "the balancer could not {}: {}",
+                        step.describe(),
+                        NodeCalls.reason(failure).getMessage());
+            }
+        });
+    }
+
+    /** The first plan that has a split asks the leader for a key, and the next one begins the job. */
+    private List<Catalogue.Change> split(Plan.Split split, Picture picture, @Nullable Search ended) {
+        int shard = split.shard();
+        Catalogue catalogue = jobs.catalogue();
+        Catalogue.Listed row = catalogue.listed(shard);
+        if (row == null || searches.containsKey(shard)) {
+            return List.of();
+        } else if (ended == null || ended.version != row.descriptor().version()) {
+            Order order = RequestCheck.ofBalancer(split, new Wish.Split(shard), catalogue, picture)
+                    .chooseKey(shard);
+            searches.put(shard, new Search(row.descriptor().version(), jobs.send(order)));
+            return List.of();
+        }
+        byte[] key;
+        try {
+            key = ended.key.join();
+        } catch (CompletionException e) {
+            StoreException reason = NodeCalls.reason(e);
+            if (reason.kind() == StoreException.Kind.INVALID_ARGUMENT) {
+                memory.foundNoKey(shard, picture.nowMicros());
+            }
+            throw reason;
+        }
+        return RequestCheck.ofBalancer(split, new Wish.SplitAt(key), catalogue, picture)
+                .changes();
+    }
+}

@@ -1,0 +1,353 @@
+package dev.varve.sharding.balance;
+
+import dev.varve.sharding.balance.ClusterPicture.Capacity;
+import dev.varve.sharding.catalogue.Catalogue.Balancing;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A cluster of numbers, which carries out the plans of the balancer. Its time is in seconds. A move copies 32 MiB a
+ * second, and a split frees its space at once. {@link Limits} checks each step.
+ */
+final class ModelCluster {
+
+    static final long GIB = 1L << 30;
+    static final long REST = Balancing.DEFAULT.rest().toSeconds();
+    static final long REPLACE_AFTER = Balancing.DEFAULT.replaceAfter().toSeconds();
+
+    private static final long BYTES_PER_SECOND = 32 << 20;
+    private static final long PLAN_SECONDS = 5;
+
+    final int replicas;
+    final Map<String, Node> nodes = new LinkedHashMap<>();
+    final List<Shard> shards = new ArrayList<>();
+    final Map<Rule, Long> movedBytes = new HashMap<>();
+    Balancing settings = Balancing.DEFAULT;
+    Plan plan = new Plan(List.of(), List.of());
+    String rootLeader = "";
+    long now;
+    long moves;
+
+    /** The bytes for each unit of the range of evenly spread keys. */
+    double density = 1;
+
+    /** The bytes of all ascending keys so far, and of those that have expired. */
+    double ascendedBytes;
+
+    double expiredBytes;
+
+    private int named;
+
+    final class Node {
+        final String name = "n" + ++named;
+        final String zone;
+        final long diskBytes;
+        int replicaLimit = 64;
+        long silentSince = -1;
+        boolean draining;
+        boolean votes;
+
+        /** These figures include the running moves to the node, and are set by {@link #measure}. */
+        int held;
+
+        long usedBytes;
+        long incomingBytes;
+
+        Node(String zone, long diskBytes) {
+            this.zone = zone;
+            this.diskBytes = diskBytes;
+        }
+
+        boolean answers() {
+            return silentSince < 0;
+        }
+
+        boolean isUsable() {
+            return answers() && !draining;
+        }
+
+        boolean isLost() {
+            return !answers() && now - silentSince >= REPLACE_AFTER;
+        }
+
+        int splitLimit() {
+            return replicaLimit * 3 / 4;
+        }
+
+        double fullness(long moreBytes) {
+            return (double) (usedBytes + incomingBytes + moreBytes) / diskBytes;
+        }
+
+        @Override
+        public String toString() {
+            return "%s (%s, %d of %d, %.3f%s%s%s)"
+                    .formatted(
+                            name,
+                            zone,
+                            held,
+                            replicaLimit,
+                            fullness(0),
+                            answers() ? "" : ", silent",
+                            draining ? ", drained" : "",
+                            votes ? ", votes" : "");
+        }
+    }
+
+    /** The keys from {@code low} to {@code high}. For ascending keys these count the bytes that were written before. */
+    final class Shard {
+        final int id = shards.size() + 1;
+        final List<Node> voters;
+        final boolean ascends;
+        final double low;
+        final Map<Node, Long> arrived = new HashMap<>();
+        double high;
+        long transferred = -REST;
+        boolean keyless;
+
+        @Nullable
+        Node leader;
+
+        @Nullable
+        Copy copy;
+
+        Shard(List<Node> voters, boolean ascends, double low, double high) {
+            this.voters = new ArrayList<>(voters);
+            this.ascends = ascends;
+            this.low = low;
+            this.high = high;
+            this.leader = voters.getFirst();
+        }
+
+        long bytes() {
+            return (long)
+                    (ascends
+                            ? Math.max(0, Math.min(high, ascendedBytes) - Math.max(low, expiredBytes))
+                            : (high - low) * density);
+        }
+
+        int running() {
+            int running = 0;
+            for (Node node : voters) {
+                running += node.answers() ? 1 : 0;
+            }
+            return running;
+        }
+
+        boolean rests(Node node) {
+            return now - arrived.getOrDefault(node, -REST) < REST;
+        }
+
+        @Override
+        public String toString() {
+            return "shard " + id + " of " + (bytes() >> 20) + " MiB on " + voters;
+        }
+    }
+
+    record Copy(@Nullable Node from, Node to, long end) {}
+
+    ModelCluster(int replicas) {
+        this.replicas = replicas;
+    }
+
+    Node addNode(String zone, long diskBytes) {
+        Node node = new Node(zone, diskBytes);
+        node.votes = voters().size() < 5;
+        nodes.put(node.name, node);
+        return node;
+    }
+
+    Shard addShard(List<Node> voters, boolean ascends, double low, double high) {
+        Shard shard = new Shard(voters, ascends, low, high);
+        shards.add(shard);
+        return shard;
+    }
+
+    Node node(@Nullable String name) {
+        return Objects.requireNonNull(nodes.get(name), name);
+    }
+
+    List<Node> voters() {
+        return nodes.values().stream().filter(node -> node.votes).toList();
+    }
+
+    boolean isCopying() {
+        return shards.stream().anyMatch(shard -> shard.copy != null);
+    }
+
+    /** Returns the time at which the next plan may differ, but no later than a limit. */
+    long nextChange(long limit) {
+        long next = plan.steps().isEmpty() ? limit : Math.min(limit, now + PLAN_SECONDS);
+        for (Shard shard : shards) {
+            next = shard.copy == null ? next : Math.min(next, Math.max(now + 1, shard.copy.end));
+        }
+        for (Node node : nodes.values()) {
+            next = node.answers() || node.isLost() ? next : Math.min(next, node.silentSince + REPLACE_AFTER);
+        }
+        return next;
+    }
+
+    /** Ends the moves that are due, makes a plan, and begins its steps. A root without a leader makes none. */
+    void step() {
+        shards.forEach(this::update);
+        measure();
+        List<Node> running = voters().stream().filter(Node::answers).toList();
+        if (running.size() <= voters().size() / 2) {
+            plan = new Plan(List.of(), List.of());
+            return;
+        } else if (running.stream().noneMatch(node -> node.name.equals(rootLeader))) {
+            rootLeader = running.getFirst().name;
+        }
+        plan = Balancer.plan(picture());
+        Limits limits = new Limits(this);
+        for (Plan.Step step : plan.steps()) {
+            limits.check(step);
+            begin(step);
+            measure();
+        }
+    }
+
+    private void update(Shard shard) {
+        Copy copy = shard.copy;
+        boolean hasMajority = shard.running() > shard.voters.size() / 2;
+        if (copy != null && now >= copy.end) {
+            shard.copy = null;
+            if (copy.to.answers() && hasMajority) {
+                shard.voters.remove(copy.from);
+                shard.voters.add(copy.to);
+                shard.arrived.put(copy.to, now);
+            }
+        }
+        if (shard.running() <= shard.voters.size() / 2) {
+            shard.leader = null;
+        } else if (shard.leader == null || !shard.leader.answers() || !shard.voters.contains(shard.leader)) {
+            shard.leader =
+                    shard.voters.stream().filter(Node::answers).findFirst().orElseThrow();
+        }
+    }
+
+    void measure() {
+        for (Node node : nodes.values()) {
+            node.held = 0;
+            node.usedBytes = 0;
+            node.incomingBytes = 0;
+        }
+        for (Shard shard : shards) {
+            long bytes = shard.bytes();
+            for (Node node : shard.voters) {
+                node.held++;
+                node.usedBytes += bytes;
+            }
+            if (shard.copy != null) {
+                shard.copy.to.held++;
+                shard.copy.to.incomingBytes += shard.leader == null ? 0 : bytes;
+            }
+        }
+    }
+
+    ClusterPicture picture() {
+        return new ClusterPicture(
+                settings,
+                replicas,
+                nodes.values().stream().map(this::picture).toList(),
+                new ClusterPicture.Root(
+                        rootLeader,
+                        voters().stream().map(node -> node.name).toList(),
+                        nodes.values().stream()
+                                .filter(Node::answers)
+                                .map(node -> node.name)
+                                .collect(Collectors.toSet()),
+                        false),
+                shards.stream().map(this::picture).toList());
+    }
+
+    private ClusterPicture.Node picture(Node node) {
+        long freeBytes = Math.max(0, node.diskBytes - node.usedBytes);
+        return new ClusterPicture.Node(
+                node.name,
+                node.zone,
+                node.answers() ? null : Duration.ofSeconds(now - node.silentSince),
+                node.draining,
+                node.held,
+                node.answers()
+                        ? new Capacity(node.diskBytes, freeBytes, freeBytes, node.replicaLimit, node.splitLimit())
+                        : Capacity.UNKNOWN);
+    }
+
+    private ClusterPicture.Shard picture(Shard shard) {
+        List<String> voters = new ArrayList<>();
+        Set<String> running = new HashSet<>();
+        for (Node node : shard.voters) { // A year has many millions of these.
+            voters.add(node.name);
+            if (node.answers()) {
+                running.add(node.name);
+            }
+        }
+        shard.arrived.keySet().removeIf(node -> !shard.rests(node));
+        Copy copy = shard.copy;
+        return new ClusterPicture.Shard(
+                shard.id,
+                voters,
+                running,
+                running,
+                Set.of(),
+                shard.leader == null ? null : shard.leader.name,
+                shard.bytes(),
+                shard.bytes(),
+                copy == null
+                        ? null
+                        : new ClusterPicture.Work(
+                                copy.from == null ? null : copy.from.name, copy.to.name, shard.bytes()),
+                new ClusterPicture.Past(
+                        shard.arrived.isEmpty()
+                                ? Set.of()
+                                : shard.arrived.keySet().stream()
+                                        .map(node -> node.name)
+                                        .collect(Collectors.toSet()),
+                        Set.of(),
+                        now - shard.transferred < REST,
+                        shard.keyless));
+    }
+
+    private void begin(Plan.Step step) {
+        switch (step) {
+            case Plan.Vote vote -> node(vote.node()).votes = vote.votes();
+            case Plan.Lead lead when lead.shard() == 0 -> rootLeader = lead.to();
+            case Plan.Lead lead -> {
+                shard(step).leader = node(lead.to());
+                shard(step).transferred = now;
+            }
+            case Plan.Move move when move.to() == null -> shard(step).voters.remove(node(move.from()));
+            case Plan.Move move -> {
+                long bytes = shard(step).bytes();
+                Node from = move.from() == null ? null : node(move.from());
+                shard(step).copy = new Copy(from, node(move.to()), now + PLAN_SECONDS + bytes / BYTES_PER_SECOND);
+                movedBytes.merge(move.rule(), bytes, Long::sum);
+                moves++;
+            }
+            case Plan.Split split -> split(shard(step), split.parts());
+        }
+    }
+
+    /** The key lies anywhere within a third of the wanted size, as the shortest key does. */
+    private void split(Shard parent, int parts) {
+        double luck = 2.0 / 3 + 2.0 / 3 * (shards.size() * 0.618_034 % 1);
+        double childBytes = luck * parent.bytes() / parts;
+        double key =
+                parent.ascends ? Math.min(parent.high, ascendedBytes) - childBytes : parent.high - childBytes / density;
+        addShard(parent.voters, parent.ascends, key, parent.high).leader = parent.leader;
+        parent.high = key;
+    }
+
+    Shard shard(Plan.Step step) {
+        return shards.get(step.shard() - 1);
+    }
+}
