@@ -148,6 +148,60 @@ groups:
           summary: "The secret of a user of {{ $labels.job }} expires within 7 days."
           manual: docs/operations/users.md#replace-a-secret
 
+  # A cluster without shards has none of these metrics.
+  - name: varve-shards
+    rules:
+      - alert: VarveShardNoLeader
+        expr: varve_shard_replicas_without_leader > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} replicas on {{ $labels.instance }} know no leader of their shard."
+          manual: docs/operations/shard-troubles.md#a-shard-has-no-leader
+
+      - alert: VarveShardLacksReplica
+        expr: varve_shards_lacking_replicas + varve_shard_replicas_missing > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} knows {{ $value }} shards that lack a replica."
+          manual: docs/operations/shard-troubles.md#a-shard-has-lost-a-replica
+
+      - alert: VarveShardWriteStalls
+        expr: varve_prepared_row_age_seconds > 10
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A write across shards keeps its keys locked on {{ $labels.instance }}."
+          manual: docs/operations/shard-troubles.md#a-shard-has-no-leader
+
+      - alert: VarveShardJobTooLong
+        expr: max by (job) (varve_shard_job_age_seconds) > 3600
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A split or move in {{ $labels.job }} has run for {{ $value | humanizeDuration }}."
+          manual: docs/operations/shard-troubles.md#a-move-does-not-end
+
+      - alert: VarveShardSplitsStop
+        expr: varve_shard_replicas >= varve_shard_split_limit
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has too many replicas for further splits."
+          manual: docs/operations/shard-troubles.md#splits-stop
+
+      - alert: VarveShardTakesAllLoad
+        expr: |
+          sum by (job, shard) (varve_busiest_shard_request_rate) > 2000
+            > on (job) group_left 0.8 * sum by (job) (varve_shard_request_rate)
+          and on (job) (max by (job) (varve_shards) > 1 or min by (job) (varve_shard_replicas) == 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Shard {{ $labels.shard }} of {{ $labels.job }} takes most of the load."
+          manual: docs/operations/shard-troubles.md#one-shard-takes-all-the-load
+
   - name: varve-backups
     rules:
       # An old backup is enough while the log archive continues it. A time of the future counts as old. The part after

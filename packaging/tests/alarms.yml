@@ -167,3 +167,47 @@ tests:
         exp_samples:
           - {labels: '{job="stopped"}', value: 2}
           - {labels: '{job="ahead"}', value: 2}
+
+  - name: each alarm of shards fires, but not for elections, short jobs, or nodes that each have their busy shard
+    interval: 1m
+    input_series:
+      - {series: 'varve_shard_replicas_without_leader{job="kv", instance="a"}', values: 2x70}
+      - {series: 'varve_shard_replicas_without_leader{job="fine", instance="a"}', values: 0x69 1}
+      - {series: 'varve_shards_lacking_replicas{job="kv", instance="a"}', values: 3x70}
+      - {series: 'varve_shard_replicas_missing{job="kv", instance="a"}', values: 0x70}
+      - {series: 'varve_shards_lacking_replicas{job="fine", instance="a"}', values: 0x58 3x11}
+      - {series: 'varve_shard_replicas_missing{job="fine", instance="a"}', values: 0x70}
+      - {series: 'varve_prepared_row_age_seconds{job="kv", instance="a"}', values: 0+60x70}
+      - {series: 'varve_prepared_row_age_seconds{job="fine", instance="a"}', values: 2x70}
+      - {series: 'varve_shard_job_age_seconds{job="kv", instance="a"}', values: 0+60x70}
+      - {series: 'varve_shard_job_age_seconds{job="kv", instance="b"}', values: 0+60x70}
+      - {series: 'varve_shard_job_age_seconds{job="fine", instance="a"}', values: 3000x70}
+      - {series: 'varve_shard_replicas{job="kv", instance="a"}', values: 48x70}
+      - {series: 'varve_shard_split_limit{job="kv", instance="a"}', values: 48x70}
+      - {series: 'varve_shard_replicas{job="fine", instance="a"}', values: 47x70}
+      - {series: 'varve_shard_split_limit{job="fine", instance="a"}', values: 48x70}
+      - {series: 'varve_shards{job="kv", instance="a"}', values: 60x70}
+      - {series: 'varve_shards{job="fine", instance="a"}', values: 60x70}
+      - {series: 'varve_shards{job="single", instance="a"}', values: 1x70}
+      - {series: 'varve_shard_replicas{job="single", instance="a"}', values: 1x70}
+      - {series: 'varve_busiest_shard_request_rate{job="kv", instance="a", shard="2"}', values: 1500x70}
+      - {series: 'varve_shard_request_rate{job="kv", instance="a"}', values: 1600x70}
+      - {series: 'varve_busiest_shard_request_rate{job="kv", instance="b", shard="2"}', values: 1500x70}
+      - {series: 'varve_shard_request_rate{job="kv", instance="b"}', values: 1600x70}
+      - {series: 'varve_busiest_shard_request_rate{job="fine", instance="a", shard="1"}', values: 5000x70}
+      - {series: 'varve_shard_request_rate{job="fine", instance="a"}', values: 5100x70}
+      - {series: 'varve_busiest_shard_request_rate{job="fine", instance="b", shard="2"}', values: 5000x70}
+      - {series: 'varve_shard_request_rate{job="fine", instance="b"}', values: 5100x70}
+      - {series: 'varve_busiest_shard_request_rate{job="single", instance="a", shard="1"}', values: 5000x70}
+      - {series: 'varve_shard_request_rate{job="single", instance="a"}', values: 5100x70}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{job="kv", alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="VarveShardNoLeader"}', value: 1}
+          - {labels: '{alertname="VarveShardLacksReplica"}', value: 1}
+          - {labels: '{alertname="VarveShardWriteStalls"}', value: 1}
+          - {labels: '{alertname="VarveShardJobTooLong"}', value: 1}
+          - {labels: '{alertname="VarveShardSplitsStop"}', value: 1}
+          - {labels: '{alertname="VarveShardTakesAllLoad"}', value: 1}
+      - {expr: 'ALERTS{job!="kv", alertstate="firing"}', eval_time: 70m, exp_samples: []}

@@ -46,7 +46,7 @@ final class SimulatedStore implements StateReader, StoredKeys {
     final NavigableMap<byte[], Stored> values = new TreeMap<>(Arrays::compareUnsigned);
     final NavigableMap<byte[], Stored> rows = new TreeMap<>(Arrays::compareUnsigned);
     final NavigableMap<byte[], Stored> notes = new TreeMap<>(Arrays::compareUnsigned);
-    final PreparedKeys prepared = new PreparedKeys();
+    final PreparedKeys prepared = new PreparedKeys(() -> 0);
 
     /** The messages as {@code channel=text}, and the expiries as {@code expired=key}. */
     final List<String> events = new ArrayList<>();

@@ -174,7 +174,14 @@ final class ClientPorts {
                 backups,
                 journal,
                 audit,
-                new MetricsPage(served, admin, backups, syncs, loops.metrics(), gauges(watches, waits, more)),
+                new MetricsPage(
+                        served,
+                        admin,
+                        backups,
+                        syncs,
+                        loops.metrics(),
+                        gauges(watches, waits, more),
+                        loops.network().traffic().busiest()::report),
                 insight.start(served, reads, admin.questions(), loops, syncs, this::freeBytes, environment),
                 findings);
         services = present;

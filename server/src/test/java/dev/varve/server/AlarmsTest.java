@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -44,6 +45,9 @@ class AlarmsTest {
     private static final Pattern LABELS =
             Pattern.compile("\\b(?:by|on|without) \\(([^)]*)\\)|\\$labels\\.(\\w+)|\\{\\{(\\w+)}}");
 
+    private static final Predicate<String> OF_SHARDS =
+            Pattern.compile("varve_(\\w*shard|prepared)").asPredicate();
+
     private static List<String> samples = List.of();
 
     /** Returns the text of each alarm, which starts with its name. */
@@ -60,7 +64,18 @@ class AlarmsTest {
                 .toList();
     }
 
+    /** Checks the alarms and panels of shards, whose metrics a single node lacks. */
+    static void assertThatAllOfShardsExists(String metrics) throws IOException {
+        assertThat(Stream.concat(alarms().stream(), queries().stream()).filter(OF_SHARDS))
+                .hasSizeGreaterThan(12)
+                .allSatisfy(query -> assertThatAllExists(query, metrics.lines().toList()));
+    }
+
     private static void assertThatAllExists(String query) {
+        assertThatAllExists(query, samples);
+    }
+
+    private static void assertThatAllExists(String query, List<String> samples) {
         Set<String> labels = new TreeSet<>(OF_PROMETHEUS);
         SELECTOR.matcher(query).results().forEach(selector -> {
             String name = selector.group(1);
@@ -122,13 +137,19 @@ class AlarmsTest {
 
     @Test
     void eachMetricAndLabelOfAnAlarmExists() throws IOException {
-        assertThat(alarms()).hasSizeGreaterThan(15).allSatisfy(AlarmsTest::assertThatAllExists);
+        assertThat(alarms())
+                .filteredOn(OF_SHARDS.negate())
+                .hasSizeGreaterThan(15)
+                .allSatisfy(AlarmsTest::assertThatAllExists);
         assertThat(samples).anyMatch(line -> line.matches("varve_disk_free_bytes [1-9].*"));
     }
 
     @Test
     void eachMetricAndLabelOfTheDashboardExists() throws IOException {
-        assertThat(queries()).hasSizeGreaterThan(25).allSatisfy(AlarmsTest::assertThatAllExists);
+        assertThat(queries())
+                .filteredOn(OF_SHARDS.negate())
+                .hasSizeGreaterThan(25)
+                .allSatisfy(AlarmsTest::assertThatAllExists);
     }
 
     @ParameterizedTest

@@ -2,6 +2,11 @@ package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.shards.AttemptId;
+import dev.varve.commands.shards.ShardReply;
+import dev.varve.commands.shards.ShardRequest;
+import dev.varve.commands.shards.Slice;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.BackupHold;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.DamageReport;
@@ -12,14 +17,24 @@ import dev.varve.protocol.ReplicaComparison;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShownKey;
+import dev.varve.protocol.SlowRequests;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.server.RawClient.Answer;
+import dev.varve.server.resp.RedisSocket;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -48,7 +63,7 @@ class ShardRoutesTest {
 
     @BeforeAll
     void start(@TempDir Path directory) throws IOException {
-        cluster = new ShardedCluster(directory, 4, options -> options);
+        cluster = new ShardedCluster(directory, 4, options -> options.insight(new InsightOptions(Duration.ZERO, true)));
         cluster.startAll();
         ok("a", "PUT /put?key=app/a");
         assertThat(list("a").shards()).isEmpty();
@@ -224,6 +239,72 @@ class ShardRoutesTest {
         assertThat(metric(spare, "varve_shard_replicas")).isEqualTo(1);
         assertThat(metric(node, "varve_prepared_rows") + metric(node, "varve_spanning_commands"))
                 .isZero();
+    }
+
+    @Test
+    void theAlarmsAndPanelsOfShardsFindTheirMetrics() throws IOException {
+        AlarmsTest.assertThatAllOfShardsExists(ok(spare, "GET /metrics"));
+        for (String node : cluster.nodes()) {
+            ShardedCluster.until(
+                    "no alarm has a cause on " + node,
+                    () -> Stream.of("shards_lacking_replicas", "shard_replicas_missing", "shard_job_age_seconds")
+                            .allMatch(name -> metric(node, "varve_" + name) == 0));
+        }
+    }
+
+    @Test
+    void aPreparedRowWithoutAnOutcomeIsFoundThroughAnyNode() {
+        byte[] key = "app/locked".getBytes(StandardCharsets.UTF_8);
+        AttemptId attempt = new AttemptId(3, Long.MAX_VALUE, 1); // Its home never reaches that term.
+        ShardReply.Locked locked = (ShardReply.Locked)
+                toFirstShard(new ShardRequest.Lock(attempt, Tenant.SYSTEM, List.of(key), List.of(), true));
+        assertThat(toFirstShard(new ShardRequest.Prepare(attempt, locked.lock(), Slice.EMPTY)))
+                .isInstanceOf(ShardReply.Done.class);
+        try {
+            ShardedCluster.until("the row is old", () -> {
+                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(250));
+                return metric(cluster.leader(1), "varve_prepared_row_age_seconds") > 10;
+            });
+            ShardedCluster.until("the row is found", () -> findings().contains("outcome of a write from shard 3"));
+        } finally {
+            toFirstShard(new ShardRequest.Finish(attempt, ShardRequest.Finish.ABORTED));
+        }
+        ShardedCluster.until("the shards have no finding", () -> !findings().contains("\"id\":\"shard-prepared"));
+    }
+
+    private String findings() {
+        return ok(spare, "GET /v1/admin/findings?nodes=all");
+    }
+
+    private ShardReply toFirstShard(ShardRequest request) {
+        CompletableFuture<ShardReply> reply = new CompletableFuture<>();
+        cluster.shards(cluster.leader(1)).calls().call(1, request, reply::complete);
+        return reply.join();
+    }
+
+    /** Waits below a millisecond are not recorded, so the write is repeated. */
+    @Test
+    void theSlowLogShowsLocksAndPrepares() {
+        ShardedCluster.until(
+                "the read is logged", () -> stages(spare, "MGET", "app/c", "z").contains("lock"));
+
+        Set<String> seen = new HashSet<>();
+        ShardedCluster.until("both stages of the write are logged", () -> {
+            seen.addAll(stages(cluster.leader(1), "MSET", "app/c", "1", "z", "1"));
+            return seen.containsAll(List.of("lock", "prepare"));
+        });
+    }
+
+    private List<String> stages(String node, String... command) {
+        try (RedisSocket redis = cluster.redis(node)) {
+            redis.call(command);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return SlowRequests.FORM.parse(ok(node, "GET /v1/admin/slow?limit=1")).own().requests().stream()
+                .flatMap(request -> request.stages().stream())
+                .map(SlowRequests.Stage::stage)
+                .toList();
     }
 
     @Test

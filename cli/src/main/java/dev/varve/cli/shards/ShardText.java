@@ -12,6 +12,7 @@ import dev.varve.protocol.ShardStatus.Replica;
 import dev.varve.protocol.ShardStatus.Shard;
 import dev.varve.protocol.ShownKey;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -162,7 +163,8 @@ public final class ShardText {
     /** Returns a line about a running job. */
     static String line(ShardJob job) {
         String rule = job.rule() == null ? "" : " (rule '" + Printable.of(job.rule()) + "')";
-        return "job " + job.number() + " " + purpose(job) + rule + ": " + step(job, true);
+        String since = ", since " + job.started().truncatedTo(ChronoUnit.SECONDS);
+        return "job " + job.number() + " " + purpose(job) + rule + since + ": " + step(job, true);
     }
 
     /** Returns a sentence about the keys and the nodes of a shard. */

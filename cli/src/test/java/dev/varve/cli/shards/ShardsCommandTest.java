@@ -333,7 +333,7 @@ class ShardsCommandTest {
 
                 shard 12 has NO LEADER
                 shard 12 on b: failed
-                job 7 moves the replica of shard 1 from c to d: copying the data, 1.0 MiB of 4.0 MiB
+                job 7 moves the replica of shard 1 from c to d, since 1970-01-01T00:00:00Z: copying the data, 1.0 MiB of 4.0 MiB
                 """);
         assertThat(shell.run("shards", "list", "-o", "json")).isEqualTo(ExitCode.FAILED);
         assertThat(ShardStatus.parse(shell.out())).isEqualTo(lists.element());

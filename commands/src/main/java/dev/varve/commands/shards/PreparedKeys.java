@@ -6,11 +6,12 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Deque;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -18,6 +19,8 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The keys and ranges of the {@linkplain PreparedRow prepared rows} in one replica. A spanning write may be committed
@@ -44,14 +47,19 @@ public final class PreparedKeys {
     /** Has all keys while the rows are not known. */
     private static final AttemptId UNKNOWN = new AttemptId(AttemptId.READ, 0, 0);
 
+    /** A prepared row that has waited for so long for the outcome from its home. */
+    public record Waiting(int home, Duration age) {}
+
     private static final class Row {
         final PreparedRow locks;
+        final long addedNanos;
 
         /** A revision at which the finish is visible. */
         volatile long finished = OPEN;
 
-        Row(PreparedRow locks) {
+        Row(PreparedRow locks, long addedNanos) {
             this.locks = locks;
+            this.addedNanos = addedNanos;
         }
 
         long sizeBytes() {
@@ -72,6 +80,8 @@ public final class PreparedKeys {
         }
     }
 
+    private final LongSupplier ticker;
+
     /** The latest row of each key. Locks are exclusive, so the earlier rows of a key are finished. */
     private final ConcurrentNavigableMap<byte[], Row> byKey = new ConcurrentSkipListMap<>(Arrays::compareUnsigned);
 
@@ -83,8 +93,9 @@ public final class PreparedKeys {
     /** The latest finish of a row that is forgotten. It is written before the row is removed. */
     private volatile long forgotten;
 
+    /** The oldest is first. */
     @GuardedBy("this")
-    private final Map<AttemptId, Row> open = new HashMap<>();
+    private final Map<AttemptId, Row> open = new LinkedHashMap<>();
 
     /** The rows whose finish is applied, but not visible yet. */
     @GuardedBy("this")
@@ -100,6 +111,10 @@ public final class PreparedKeys {
 
     @GuardedBy("this")
     private final Set<Waiter> waiters = new LinkedHashSet<>();
+
+    public PreparedKeys(LongSupplier ticker) {
+        this.ticker = ticker;
+    }
 
     // ---- For readers ----
 
@@ -169,11 +184,22 @@ public final class PreparedKeys {
         return open.size();
     }
 
+    /** Returns the oldest prepared row, or null. Its age counts from when this replica has applied or loaded it. */
+    public synchronized @Nullable Waiting oldest() {
+        return open.values().stream()
+                .filter(row -> !row.locks.attempt().equals(UNKNOWN))
+                .findFirst()
+                .map(row ->
+                        new Waiting(row.locks.attempt().home(), Duration.ofNanos(ticker.getAsLong() - row.addedNanos)))
+                .orElse(null);
+    }
+
     // ---- For the thread that applies entries ----
 
     /** Enters a row that the store has. */
     public synchronized void add(PreparedRow locks) {
-        Row row = new Row(new PreparedRow(locks.attempt(), locks.keys(), locks.ranges(), Slice.EMPTY));
+        Row row = new Row(
+                new PreparedRow(locks.attempt(), locks.keys(), locks.ranges(), Slice.EMPTY), ticker.getAsLong());
         if (open.putIfAbsent(locks.attempt(), row) == null) { // An entry may be applied again.
             clearSince = OPEN;
             locks.keys().forEach(key -> byKey.put(key, row));

@@ -30,7 +30,7 @@ public final class ShardView {
 
     private final StateMachine state;
     private final byte[] descriptorKey;
-    private final PreparedKeys prepared = new PreparedKeys();
+    private final PreparedKeys prepared;
     private volatile Descriptor descriptor = Descriptor.UNSHARDED;
     private volatile @Nullable StoreException trouble;
 
@@ -40,6 +40,7 @@ public final class ShardView {
     /** Reads the rows of a store, and follows them from now on. No entry may be applied during this call. */
     public ShardView(Store store) {
         this.state = store.state();
+        this.prepared = new PreparedKeys(state.environment().ticker()::nanos);
         this.descriptorKey = Descriptor.key(state.shard());
         state.listenToSystem(new Listener());
         if (state.isSharded()) {

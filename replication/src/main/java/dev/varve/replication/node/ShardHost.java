@@ -1,6 +1,7 @@
 package dev.varve.replication.node;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.shards.PreparedKeys;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.members.ShardStatuses;
@@ -263,6 +264,21 @@ public final class ShardHost {
             present = new TreeMap<>(shards);
         }
         return present.values().stream().map(HostedShard::report).toList();
+    }
+
+    /**
+     * Returns the oldest prepared row of each shard that this node leads, by the id of the shard. The rows of a
+     * follower can be old merely because it lags.
+     */
+    public Map<Integer, PreparedKeys.Waiting> oldestPrepared() {
+        Map<Integer, PreparedKeys.Waiting> rows = new TreeMap<>();
+        for (ShardReplica replica : replicas()) {
+            PreparedKeys.Waiting row = replica.shardView().prepared().oldest();
+            if (row != null && replica.leadingTerm() != 0) {
+                rows.put(replica.shard(), row);
+            }
+        }
+        return rows;
     }
 
     /**

@@ -11,9 +11,11 @@ import dev.varve.protocol.Finding;
 import dev.varve.protocol.FindingsReport;
 import dev.varve.protocol.NodeFacts;
 import dev.varve.protocol.NodeReports;
+import dev.varve.protocol.TopLoad;
 import dev.varve.protocol.UnexpectedAnswerException;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.node.ShardHost;
 import dev.varve.server.ServerOptions;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
@@ -32,16 +34,19 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.DoubleSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Runs the checks for a running server. Each node checks its own machine and store. The node that is asked adds the
- * checks of the cluster and of the backups, and compares the nodes. No check reads or writes a file. Thread-safe.
+ * checks of the cluster, its shards and its backups, and compares the nodes. No check reads or writes a file.
+ * Thread-safe.
  */
 public final class Findings {
 
@@ -55,11 +60,20 @@ public final class Findings {
             "failed-node", Set.of("log-failed"),
             "unchecked-node", Set.of("failed-node", "lagging-node", "not-a-member"));
 
-    private static final Set<String> CAUSES_OF_FAILURES =
-            Set.of("disk-full", "store-blocked", "log-failed", "failed-node", "no-leader");
+    private static final Set<String> CAUSES_OF_FAILURES = Set.of(
+            "disk-full",
+            "store-blocked",
+            "log-failed",
+            "failed-node",
+            "no-leader",
+            "shard-no-leader",
+            "shard-prepared");
 
     /** Requests wait no longer for a check, so they cannot pile up while it hangs. */
     private static final long CHECK_SECONDS = 10;
+
+    /** The list of shards waits for a silent node for less than half of this time. */
+    private static final long SHARDS_SECONDS = 6;
 
     private static final Logger logger = LoggerFactory.getLogger(Findings.class);
 
@@ -141,7 +155,7 @@ public final class Findings {
         var _ = own().thenCompose(own -> allNodes
                         ? withOthers(own)
                         : CompletableFuture.completedFuture(
-                                merge(own, Questions.Answers.NONE, backups.overview(), clock.instant())))
+                                merge(own, Questions.Answers.NONE, List.of(), backups.overview(), clock.instant())))
                 .whenComplete((report, failure) -> {
                     var _ = failure == null ? result.complete(report) : result.completeExceptionally(known(failure));
                 });
@@ -161,22 +175,53 @@ public final class Findings {
 
     private CompletableFuture<FindingsReport> withOthers(FindingsReport own) {
         Instant asked = clock.instant();
+        CompletableFuture<List<Finding>> ofShards = checkShards();
+        CompletionStage<BackupOverview> progress = backups.overviewOfAll(admin.questions());
         return askOthers()
                 // A short pause of a node is no finding.
                 .thenCompose(first ->
                         ClusterChecks.unchecked(admin.status(), first.missing()).isEmpty()
                                 ? CompletableFuture.completedFuture(first)
                                 : askOthers())
+                .thenCompose(others -> ofShards.thenCombine(
+                        progress, (shards, overview) -> merge(own, others, shards, overview, asked)));
+    }
+
+    /** Asks all nodes for their replicas and their load, if the cluster has shards. */
+    private CompletableFuture<List<Finding>> checkShards() {
+        if (!admin.status().sharded()) {
+            return CompletableFuture.completedFuture(List.of());
+        }
+        return admin.shards()
+                .listWithoutKeys()
                 .thenCombine(
-                        backups.overviewOfAll(admin.questions()),
-                        (others, progress) -> merge(own, others, progress, asked));
+                        admin.questions().askAll(Questions.Topic.TOP, new byte[0]),
+                        (status, reports) -> ShardChecks.check(
+                                status, reports.stream().flatMap(Findings::load).toList(), clock.instant()))
+                .orTimeout(SHARDS_SECONDS, TimeUnit.SECONDS)
+                .exceptionally(failure -> {
+                    logger.debug("Cannot check the shards", failure);
+                    return List.of(ShardChecks.unchecked(served.view().node()));
+                });
+    }
+
+    private static Stream<TopLoad.Window> load(byte[] report) {
+        if (report[0] != '{') { // The node has failed to make its report.
+            return Stream.empty();
+        }
+        return TopLoad.windows(TopLoad.FORM.parse(new String(report, UTF_8)), ShardChecks.LOAD_SECONDS).stream();
     }
 
     private CompletableFuture<Questions.Answers> askOthers() {
         return admin.questions().askEach(Questions.Topic.FINDINGS, new byte[0]).toCompletableFuture();
     }
 
-    private FindingsReport merge(FindingsReport own, Questions.Answers others, BackupOverview progress, Instant asked) {
+    private FindingsReport merge(
+            FindingsReport own,
+            Questions.Answers others,
+            List<Finding> ofShards,
+            BackupOverview progress,
+            Instant asked) {
         Instant now = clock.instant();
         ClusterStatus status = admin.status();
         List<Finding> found = new ArrayList<>(ClusterChecks.check(status, commits.overdue(), now));
@@ -193,6 +238,7 @@ public final class Findings {
             }
         });
         found.addAll(0, NodeComparisons.disks(nodes)); // Before the lag that a slow disk causes.
+        found.addAll(ofShards);
         found.addAll(ofNodes);
         found.addAll(NodeComparisons.clocks(nodes, asked, now));
         found.addAll(ClusterChecks.unchecked(status, missing));
@@ -249,6 +295,10 @@ public final class Findings {
                 node, options.cluster() != null, admin.damage().places()));
         found.addAll(StoreChecks.comparison(node, admin.lastComparison()));
         found.addAll(StoreChecks.requests(node, failures.getAsDouble()));
+        ShardHost host = served.shards();
+        if (host != null) {
+            found.addAll(ShardChecks.prepared(node, host.oldestPrepared()));
+        }
         found.addAll(exposure.check(node, anonymousHasRights()));
         long fileBytes =
                 stores.stream().mapToLong(store -> store.stats().fileBytes()).sum();

@@ -1,6 +1,8 @@
 package dev.varve.server.findings;
 
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
 
@@ -8,6 +10,8 @@ import java.util.Locale;
 final class Words {
 
     private static final List<String> UNITS = List.of("bytes", "KiB", "MiB", "GiB", "TiB");
+
+    private static final int NAMED_MAX = 8;
 
     private Words() {}
 
@@ -33,6 +37,14 @@ final class Words {
 
     static String count(long number, String noun) {
         return String.format(Locale.ROOT, "%,d %s%s", number, noun, number == 1 ? "" : "s");
+    }
+
+    /** Returns "Shard 2", or "Shards 2, 3 and 5". Of many shards only the first ones are named. */
+    static String shards(Collection<Integer> ids) {
+        List<String> names = new ArrayList<>(
+                ids.stream().sorted().limit(NAMED_MAX).map(String::valueOf).toList());
+        String last = ids.size() > NAMED_MAX ? ids.size() - NAMED_MAX + " more" : names.removeLast();
+        return names.isEmpty() ? "Shard " + last : "Shards " + String.join(", ", names) + " and " + last;
     }
 
     private static String number(double value) {

@@ -2,6 +2,7 @@ package dev.varve.server.metrics;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.protocol.AcceptHeader;
+import dev.varve.protocol.TopLoad;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
@@ -18,6 +19,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Renders all metrics in the text formats of Prometheus. Thread-safe. */
@@ -31,6 +33,7 @@ public final class MetricsPage {
     private final LogSyncMetrics syncs;
     private final List<LoopMetrics> loops;
     private final List<Gauge> gauges;
+    private final Supplier<TopLoad> load;
     private final ExpositionFormats formats = ExpositionFormats.init();
 
     @GuardedBy("this")
@@ -50,13 +53,15 @@ public final class MetricsPage {
             BackupService backups,
             LogSyncMetrics syncs,
             List<LoopMetrics> loops,
-            List<Gauge> gauges) {
+            List<Gauge> gauges,
+            Supplier<TopLoad> load) {
         this.served = served;
         this.admin = admin;
         this.backups = backups;
         this.syncs = syncs;
         this.loops = List.copyOf(loops);
         this.gauges = List.copyOf(gauges);
+        this.load = load;
     }
 
     /** Collects and renders the metrics, in the format that the {@code Accept} header requests. */
@@ -105,7 +110,8 @@ public final class MetricsPage {
         ShardHost host = served.shards();
         if (host != null && host.isSharded()) {
             NodeResources resources = replicas.getFirst().store().state().resources();
-            metrics.addAll(ShardMetrics.collect(admin.shards().count(), host, resources));
+            metrics.addAll(
+                    ShardMetrics.collect(served, resources, load.get().windows().getFirst()));
             bytesInFlight = replicas.getFirst().nodeBytesInFlight();
         }
         metrics.addAll(SequencerMetrics.collect(sums, bytesInFlight));

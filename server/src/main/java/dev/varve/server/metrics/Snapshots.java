@@ -20,10 +20,14 @@ final class Snapshots {
     private Snapshots() {}
 
     static MetricSnapshot gauge(String name, String help, double value) {
+        return gauge(name, help, value, Labels.EMPTY);
+    }
+
+    static MetricSnapshot gauge(String name, String help, double value, Labels labels) {
         return GaugeSnapshot.builder()
                 .name(name)
                 .help(help)
-                .dataPoint(new GaugeDataPointSnapshot(value, Labels.EMPTY, null))
+                .dataPoint(new GaugeDataPointSnapshot(value, labels, null))
                 .build();
     }
 
@@ -43,11 +47,7 @@ final class Snapshots {
 
     /** Creates a gauge that is always 1 and has the information in its label. */
     static MetricSnapshot labelled(String name, String help, String label, String text) {
-        return GaugeSnapshot.builder()
-                .name(name)
-                .help(help)
-                .dataPoint(new GaugeDataPointSnapshot(1, Labels.of(label, text), null))
-                .build();
+        return gauge(name, help, 1, Labels.of(label, text));
     }
 
     static MetricSnapshot gauge(String name, String help, long value) {

@@ -68,7 +68,7 @@ class ChecksTest {
                 node.machineMemoryBytes);
     }
 
-    private static List<String> found(List<Finding> findings) {
+    static List<String> found(List<Finding> findings) {
         for (Finding finding : findings) {
             assertThat(finding.message()).endsWith(".");
             assertThat(finding.remedy()).endsWith(".");

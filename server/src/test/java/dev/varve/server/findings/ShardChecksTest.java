@@ -1,0 +1,216 @@
+package dev.varve.server.findings;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.commands.shards.PreparedKeys.Waiting;
+import dev.varve.protocol.Finding;
+import dev.varve.protocol.ShardJob;
+import dev.varve.protocol.ShardStatus;
+import dev.varve.protocol.ShardStatus.Node;
+import dev.varve.protocol.ShardStatus.Obstacle;
+import dev.varve.protocol.ShardStatus.Replica;
+import dev.varve.protocol.ShardStatus.Shard;
+import dev.varve.protocol.ShownKey;
+import dev.varve.protocol.TopLoad;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+
+class ShardChecksTest {
+
+    private static final Instant NOW = Instant.parse("2026-12-23T10:00:00Z");
+    private static final long GIB = 1L << 30;
+
+    private final List<Shard> shards = new ArrayList<>();
+    private final List<ShardJob> jobs = new ArrayList<>();
+    private final List<Node> nodes = new ArrayList<>(Stream.of("a", "b", "c")
+            .map(name -> new Node(name, true, 9, 64, 9 * GIB))
+            .toList());
+    private final List<TopLoad.Window> load = new ArrayList<>();
+    private ShardStatus.@Nullable Balancer balancer;
+
+    /** Adds the next shard, with replicas such as {@code a:leader}. One without a state follows. */
+    private void shard(String... replicas) {
+        List<Replica> all = Stream.of(replicas)
+                .map(replica -> (replica + ":follower").split(":", -1))
+                .map(parts -> new Replica(parts[0], parts[1], GIB, 0, parts[1].equals("failed") ? "no disk" : null))
+                .toList();
+        String leader = all.getFirst().leads() ? all.getFirst().node() : null;
+        shards.add(new Shard(shards.size() + 1, null, null, leader, GIB, GIB, all));
+    }
+
+    private void job(String kind, String step, @Nullable Integer child, String to, Duration age) {
+        jobs.add(new ShardJob(7, kind, step, 1, child, null, "c", to, NOW.minus(age), null, GIB, 4 * GIB, null));
+    }
+
+    /** Adds the report of a node, with its requests a second. */
+    private void load(int shard, long ofShard, long others, @Nullable ShownKey middle) {
+        List<TopLoad.Entry> none = List.of();
+        List<TopLoad.Shard> one = List.of(new TopLoad.Shard(shard, new TopLoad.Load(10 * ofShard, 0, 0, 0), middle));
+        TopLoad.Load total = new TopLoad.Load(10 * ofShard, 10 * others, 0, 0);
+        load.add(new TopLoad.Window(10, 10_000, total, none, none, none, none, one, TopLoad.Load.NONE));
+    }
+
+    private List<Finding> findings() {
+        return ShardChecks.check(new ShardStatus(3, shards, List.of(), jobs, nodes, balancer), load, NOW);
+    }
+
+    private List<String> found() {
+        return ChecksTest.found(findings());
+    }
+
+    private String text() {
+        assertThat(found()).hasSize(1);
+        return findings().getFirst().message() + " " + findings().getFirst().remedy();
+    }
+
+    @Test
+    void replicasThatJoinLeaveOrLagAreNoFinding() {
+        shard("a:leader", "b", "c:behind", "d:fetching");
+        shard("a:leader", "b:opening", "c", "d:leaving");
+        assertThat(found()).isEmpty();
+        assertThat(ChecksTest.found(List.of(ShardChecks.unchecked("a")))).containsExactly("warning shards-unchecked a");
+    }
+
+    @Test
+    void aSilentNodeIsOneFindingWhoseMoveNamesANodeThatCanTakeTheReplica() {
+        for (int i = 0; i < 11; i++) {
+            shard("a:leader", "b", "c:silent");
+        }
+        assertThat(found()).containsExactly("warning shard-replica c");
+        assertThat(text())
+                .startsWith("Shards 1, 2, 3, 4, 5, 6, 7, 8 and 3 more have lost the replica on c, which does not")
+                .contains("No other node can take a replica");
+
+        nodes.add(new Node("full", true, 0, 64, GIB));
+        nodes.add(new Node("limited", true, 2, 2, 9 * GIB));
+        nodes.add(new Node("silent", false, 0, 64, 9 * GIB));
+        nodes.add(new Node("drained", true, 0, 64, 9 * GIB, 9 * GIB, null, true, true, 0));
+        nodes.add(new Node("busy", true, 8, 64, 9 * GIB));
+        nodes.add(new Node("idle", true, 7, 64, 9 * GIB));
+        assertThat(text()).endsWith("Start c. To replace a replica now, run 'varve shards move 1 --from c --to idle'.");
+
+        job("move", "fetch", null, "idle", Duration.ZERO);
+        balancer = new ShardStatus.Balancer(false, GIB, GIB, 600, 600, 0, List.of());
+        assertThat(text()).contains("silent for 10 minutes", "'varve shards move 2 --from c --to idle'");
+    }
+
+    @Test
+    void theTargetOfAMoveAndAChildThatIsBeingLinkedHaveLostNothing() {
+        nodes.add(new Node("d", false, 1, 0, 0));
+        shard("a:leader", "b", "c", "d:silent");
+        job("move", "fetch", null, "d", Duration.ZERO);
+        assertThat(found()).isEmpty();
+
+        shards.clear();
+        jobs.clear();
+        shard("a:leader", "b", "c");
+        shard("a:leader", "b", "c:missing");
+        assertThat(text()).startsWith("Shard 2 has lost the replica on c, which lacks the data.");
+        job("split", "trim", 2, "", Duration.ZERO);
+        assertThat(found()).isEmpty();
+    }
+
+    @Test
+    void aFailedReplicaHasItsCause() {
+        shard("a:leader", "b:failed", "c");
+        assertThat(text()).startsWith("Shard 1 has lost the replica on b, where it has failed: no disk. Read the log");
+    }
+
+    @Test
+    void aShardWithTooFewMembersGetsAnotherReplica() {
+        shard("a:leader", "b");
+        assertThat(text())
+                .isEqualTo("Shard 1 has fewer than 3 replicas. Add a replica with 'varve shards move 1 --to c'.");
+
+        shards.clear();
+        shard("a:leader", "b", "c:fetching");
+        job("refill", "fetch", null, "c", Duration.ZERO);
+        assertThat(text()).contains("fewer than 3 replicas. Wait");
+    }
+
+    @Test
+    void shardsWithoutALeaderAreGroupedByTheirLostNodes() {
+        shard("a:behind", "b:silent", "c:silent");
+        shard("a:behind", "b:silent", "c:failed");
+        assertThat(text()).contains("Shards 1 and 2 have no leader", "Start b, c");
+        shard("a:behind", "b:behind", "c:behind");
+        assertThat(found()).containsExactly("error shard-no-leader", "error shard-no-leader");
+    }
+
+    @Test
+    void aPreparedRowIsFoundAfterTenSeconds() {
+        Waiting old = new Waiting(1, Duration.ofMillis(10_001));
+        List<Finding> found =
+                ShardChecks.prepared("a", Map.of(2, old, 3, new Waiting(1, Duration.ofSeconds(10)), 4, old));
+        assertThat(ChecksTest.found(found)).containsExactly("error shard-prepared a");
+        assertThat(found.getFirst().message()).contains("Shards 2 and 4 on a have waited", "from shard 1.");
+    }
+
+    @Test
+    void aJobIsANoteAfterAMinuteAndAWarningAfterAnHour() {
+        job("move", "fetch", null, "d", Duration.ofSeconds(59));
+        job("move", "cancelled", null, "d", Duration.ofDays(1));
+        assertThat(found()).isEmpty();
+
+        job("move", "fetch", null, "d", Duration.ofMinutes(59));
+        assertThat(text())
+                .startsWith("Job 7 (move of shard 1) has run for 59 minutes, and has copied 1.0 GiB of 4.0 GiB to d.")
+                .endsWith("'varve shards cancel 7'.");
+
+        job("split", "link", 2, "", Duration.ofHours(1));
+        assertThat(found()).containsExactly("note shard-job", "warning shard-job");
+        assertThat(findings().getLast().remedy()).contains("cannot be cancelled");
+    }
+
+    @Test
+    void theObstaclesOfTheBalancerAreFindings() {
+        balancer = new ShardStatus.Balancer(
+                false,
+                GIB,
+                GIB,
+                600,
+                600,
+                40,
+                List.of(
+                        new Obstacle("size", Obstacle.EMPTY_SHARDS, 1, "a", "Node a.b has 1.5 GiB. Add one. Or two"),
+                        new Obstacle("replace", Obstacle.NO_MAJORITY, 1, null, "Too few run. Start them."),
+                        new Obstacle("count", Obstacle.PAUSED, null, null, "It is paused"),
+                        new Obstacle("drain", Obstacle.NO_TARGET, null, "b", "No node has room. Add one.")));
+
+        assertThat(found()).containsExactly("warning shard-limit a", "note shard-balancer", "warning shard-balancer b");
+        assertThat(findings().getFirst().message()).isEqualTo("Node a.b has 1.5 GiB.");
+        assertThat(findings().getFirst().remedy()).isEqualTo("Add one. Or two.");
+    }
+
+    @Test
+    void aShardWithMostOfTheLoadOfAllNodesIsFoundWithoutItsKey() {
+        shard("a:leader", "b", "c");
+        shard("a:leader", "b", "c");
+        load(2, 99, 0, null);
+        assertThat(found()).isEmpty();
+        load(2, 1, 0, null);
+        assertThat(text()).contains("Shard 2 gets 100% of the load, with 100 requests a second.", "No split");
+        load(2, 1900, 500, null);
+        assertThat(found()).containsExactly("note shard-load");
+        load(2, 0, 0, ShownKey.of("secret"));
+        assertThat(found()).containsExactly("warning shard-load");
+        assertThat(text()).contains("80%", "varve shards split KEY").doesNotContain("secret");
+        load(1, 10, 0, null);
+        assertThat(found()).isEmpty();
+    }
+
+    @Test
+    void aSingleShardIsBusyOnlyBesideIdleNodes() {
+        shard("a:leader", "b", "c");
+        load(1, 5000, 0, ShownKey.HIDDEN);
+        assertThat(found()).isEmpty();
+        nodes.add(new Node("d", true, 0, 64, GIB));
+        assertThat(found()).containsExactly("warning shard-load");
+    }
+}
