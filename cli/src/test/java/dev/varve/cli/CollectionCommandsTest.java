@@ -127,6 +127,16 @@ class CollectionCommandsTest {
     }
 
     @Test
+    void fieldsKeepTheirDeadlines() throws IOException {
+        String hash = "{'key':'h','type':'hash','part':0,'items':[['a','1','4000000000000'],['b','2']]}\n";
+        load(hash.replace("['b',", "['expired','3','1000'],['b',"));
+        assertThat(out("export", "-")).isEqualTo(hash);
+
+        assertThat(tryImport(hash.replace("4000000000000", "soon"))).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("the deadline of a field is not a number of milliseconds");
+    }
+
+    @Test
     void otherFormatsNameTheCollectionsThatTheySkip() throws IOException {
         load(ALL_TYPES);
         for (String target : List.of("out.csv", "out.zip", "out/")) {

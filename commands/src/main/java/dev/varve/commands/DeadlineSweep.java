@@ -106,8 +106,9 @@ final class DeadlineSweep {
             found = false;
         }
         List<byte[]> rows = state.noteKeys(from, DeadlineRow.END, rowsMax);
-        List<byte[]> stale = rows.stream().filter(this::isStale).toList();
-        counted += rows.size() - stale.size();
+        List<byte[]> ofNoKey = rows.stream().filter(this::isStale).toList();
+        List<byte[]> stale = ofNoKey.stream().filter(row -> !isForFields(row)).toList();
+        counted += rows.size() - ofNoKey.size();
         long now = state.clusterMicros();
         workMicros += now - begin;
         found |= !stale.isEmpty();
@@ -136,6 +137,15 @@ final class DeadlineSweep {
         }
         spentToMicros = spentTo;
         return true;
+    }
+
+    private boolean isForFields(byte[] row) {
+        try {
+            byte[] key = DeadlineRow.key(row);
+            return !foreign.test(key) && EndFields.isFor(row, state.keys().key(key, -1, false));
+        } catch (StoreException e) {
+            return false; // The sequencer checks the row again.
+        }
     }
 
     private boolean isStale(byte[] row) {

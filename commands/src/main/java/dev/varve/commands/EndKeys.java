@@ -45,7 +45,7 @@ record EndKeys(List<byte[]> rows, boolean waits) implements Operation {
             boolean isOwn = stored != null && stored.deadlineMicros() == deadline;
             if (stored != null && isOwn && deadline <= view.times().clusterMicros()) {
                 keys.expire(key, stored);
-            } else if (isOwn || (stored != null && stored.isCold())) {
+            } else if (isOwn || (stored != null && stored.isCold()) || EndFields.isFor(row, stored)) {
                 staying++;
             } else {
                 keys.deadlines().deleteRow(row);

@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.operations.Operation;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
@@ -10,13 +11,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Deletes keys when cluster time reaches their deadline, on the node that leads. A thread waits for the earliest
  * {@linkplain DeadlineRow deadline row}, and submits {@link EndKeys} for up to {@value #ROWS_IN_FLIGHT} rows at a time.
- * In between, it deletes the rows that the {@link DeadlineSweep} finds. Thread-safe.
+ * In between, it deletes the rows that the {@link DeadlineSweep} finds. The row of a hash may stand for its fields
+ * instead, which {@link EndFields} deletes. Thread-safe.
  */
 public final class KeyExpiry implements AutoCloseable {
 
@@ -214,8 +217,8 @@ public final class KeyExpiry implements AutoCloseable {
             List<byte[]> due = state.noteKeys(from, now, ROWS_IN_FLIGHT);
             for (; !due.isEmpty() && leads; due = state.noteKeys(from, now, ROWS_IN_FLIGHT)) {
                 looksAt = DeadlineRow.deadlineMicros(due.getFirst());
-                due.forEach(this::warmUp);
-                if (!end(due, false) && !(waits && end(due, true))) {
+                List<byte[]> ofFields = due.stream().filter(this::warmUp).toList();
+                if (!end(due, ofFields, false) && !(waits && end(due, ofFields, true))) {
                     all = false;
                     expect(looksAt);
                 }
@@ -245,21 +248,31 @@ public final class KeyExpiry implements AutoCloseable {
         }
     }
 
-    /** Reads the key of a row, so that the sequencer finds it in memory. */
-    private void warmUp(byte[] row) {
+    /** Reads the key of a row, so that the sequencer finds it in memory. Returns whether it has fields to end. */
+    private boolean warmUp(byte[] row) {
         try {
-            state.keys().key(DeadlineRow.key(row), -1, false);
+            return EndFields.isFor(row, state.keys().key(DeadlineRow.key(row), -1, false));
         } catch (StoreException e) {
-            // The key stays, and the others expire.
+            return false; // The key stays, and the others expire.
         }
     }
 
-    /** Submits {@link EndKeys} for some rows, and waits for the outcome. Returns false if some of them stay. */
+    /** Ends fields, and then keys and rows. Returns false if some of the rows stay. */
+    private boolean end(List<byte[]> rows, List<byte[]> ofFields, boolean waits) {
+        var _ = submit(ofFields, part -> new EndFields(part, waits)); // The row of a hash that has failed stays.
+        return end(rows, waits);
+    }
+
     private boolean end(List<byte[]> rows, boolean waits) {
+        return submit(rows, part -> new EndKeys(part, waits));
+    }
+
+    /** Submits an operation for each part of some rows, and waits. Returns false if one fails, or counts a row. */
+    private boolean submit(List<byte[]> rows, Function<List<byte[]>, Operation> operation) {
         AtomicInteger open = new AtomicInteger(Math.ceilDiv(rows.size(), COMMAND_ROWS));
         AtomicBoolean all = new AtomicBoolean(true);
         for (int from = 0; from < rows.size(); from += COMMAND_ROWS) {
-            EndKeys end = new EndKeys(rows.subList(from, Math.min(rows.size(), from + COMMAND_ROWS)), waits);
+            Operation end = operation.apply(rows.subList(from, Math.min(rows.size(), from + COMMAND_ROWS)));
             sequencer.submit(new Write().add(end).command(Sender.SYSTEM), Durability.MAJORITY, outcome -> {
                 if (!(outcome instanceof Outcome.Committed done)
                         || done.results().getFirst().number() > 0) {

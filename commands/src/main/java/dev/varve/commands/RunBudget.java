@@ -222,11 +222,27 @@ abstract class RunBudget implements ReadCosts {
         progressed();
     }
 
-    /** Lets the cluster reach the level that a write of more than one batch needs, or ends the run. */
-    void requireLevel(int level) {
+    /** Lets the cluster reach the level that a feature needs, or ends the run. */
+    void requireLevel(int level, String feature) {
+        StoreException refusal = raiseLevel(level);
+        if (refusal != null) {
+            throw abort(new StoreException(
+                    StoreException.Kind.INVALID_ARGUMENT,
+                    feature + " needs level " + level + ": " + refusal.getMessage(),
+                    refusal));
+        }
+    }
+
+    private @Nullable StoreException raiseLevel(int level) {
         beforeDisk();
         StoreException refusal = host.raiseLevel(level);
         afterDisk();
+        return refusal;
+    }
+
+    /** Lets the cluster reach the level that a write of more than one batch needs, or ends the run. */
+    void requireLevel(int level) {
+        StoreException refusal = raiseLevel(level);
         if (refusal != null) {
             throw abort(new StoreException(
                     StoreException.Kind.TOO_LARGE,

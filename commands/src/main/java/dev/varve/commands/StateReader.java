@@ -69,6 +69,11 @@ public interface StateReader {
     /** Returns whether a key counts as absent from its deadline on, and not only when it has been deleted. */
     boolean hidesOverdue();
 
+    /** Returns a level that the cluster certainly has. */
+    default int level() {
+        return 0;
+    }
+
     /** Returns whether the disk is full, so that only writes which free space are taken. */
     default boolean lacksSpace() {
         return false;

@@ -152,6 +152,11 @@ public final class StoredState implements StateReader {
     }
 
     @Override
+    public int level() {
+        return state.clusterLevel();
+    }
+
+    @Override
     public boolean hidesOverdue() {
         return overdue.areHidden();
     }

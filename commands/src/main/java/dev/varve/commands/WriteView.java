@@ -5,6 +5,7 @@ import dev.varve.commands.collections.Buckets;
 import dev.varve.commands.collections.CountRequest;
 import dev.varve.commands.collections.DeadRows;
 import dev.varve.commands.collections.Generation;
+import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
 import dev.varve.commands.collections.RowChanges;
@@ -20,6 +21,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.Stored;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.RowKeys;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -715,6 +717,25 @@ final class WriteView extends LimitedView {
         } else {
             batch.put(key, now.finished().bytes(), deadline);
         }
-        deadlines.move(key, change.formerMicros, deadline);
+        long dueMicros = now == null || now.isString() ? 0 : addRowForFields(collection(name), deadline);
+        deadlines.move(key, change.formerMicros == dueMicros ? 0 : change.formerMicros, deadline);
+    }
+
+    /**
+     * Gives a hash the deadline row for its fields, which may also be that of its key. The former one becomes stale.
+     * Returns its time, or 0 if there is none.
+     */
+    private long addRowForFields(Opened collection, long keyMicros) {
+        long dueMicros = HashRows.dueMicros(collection.rows.type(), collection.rows.fields());
+        if (dueMicros == 0) {
+            return 0;
+        } else if (state.level() < ClusterLevel.MORE_REDIS) { // A script or an import has set a deadline.
+            prior.requireLevel(ClusterLevel.MORE_REDIS, "the deadline of a field of a hash");
+        }
+        if (dueMicros != keyMicros && (collection.origin == null || dueMicros != collection.origin.fieldsDueMicros())) {
+            deadlines.move(collection.name.key, 0, dueMicros);
+            deadlineBytes += DEADLINE_ROW_BYTES + collection.name.key.length;
+        }
+        return dueMicros;
     }
 }

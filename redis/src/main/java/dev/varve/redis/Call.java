@@ -1,5 +1,6 @@
 package dev.varve.redis;
 
+import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Rows;
@@ -42,7 +43,17 @@ public final class Call extends Arguments {
         if (found != null && found != type) {
             throw CommandException.wrongType();
         }
-        return found == null ? null : view.rows(key);
+        return found == null ? null : visible(view.rows(key));
+    }
+
+    /** Hides the overdue fields of a hash. Returns null if it has no others. */
+    @Nullable
+    Rows visible(@Nullable Rows rows) {
+        if (rows == null || !HashRows.hasDeadlines(rows.type(), rows.fields())) {
+            return rows;
+        }
+        HashRows hash = HashRows.of(rows, view.times());
+        return hash.isEmpty() ? null : hash;
     }
 
     /** Returns the collection that an argument names, and creates it if the key does not exist. */

@@ -1,5 +1,8 @@
 package dev.varve.redis;
 
+import dev.varve.commands.collections.HashRows;
+import dev.varve.commands.collections.HashRows.Deadline;
+import dev.varve.commands.operations.Numbers;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.ElementList;
 import dev.varve.redis.types.End;
@@ -12,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The items of hashes, sets, lists and sorted sets. */
 public enum CollectionItems implements Items {
-    HASH("a field and its value", 2),
+    HASH("a field, its value and perhaps its deadline", 2),
     SET("one member", 1),
     LIST("one element", 1),
     SORTED_SET("a member and its score", 2);
@@ -47,9 +50,15 @@ public enum CollectionItems implements Items {
     }
 
     @Override
-    public List<byte[]> item(Rows.Row row) {
+    public List<byte[]> item(Rows rows, Rows.Row row) {
         return switch (this) {
-            case HASH -> List.of(Hash.nameOf(row), Hash.value(row));
+            case HASH -> {
+                byte[] name = Hash.nameOf(row);
+                Deadline deadline = new Hash(rows).deadline(name);
+                yield deadline == null
+                        ? List.of(name, Hash.value(row))
+                        : List.of(name, Hash.value(row), Numbers.text(deadline.wallMillis()));
+            }
             case SET -> List.of(MemberSet.nameOf(row));
             case LIST -> List.of(row.value());
             case SORTED_SET -> List.of(SortedSet.nameOf(row), Doubles.bytes(SortedSet.score(row)));
@@ -62,7 +71,7 @@ public enum CollectionItems implements Items {
             check(rows, item);
             byte[] first = item.getFirst();
             switch (this) {
-                case HASH -> new Hash(rows).put(first, item.getLast());
+                case HASH -> putField(rows, item);
                 case SET -> new MemberSet(rows).add(first);
                 case LIST -> new ElementList(rows).push(End.LAST, first);
                 case SORTED_SET -> put(new SortedSet(rows), first, Doubles.parse(item.getLast()));
@@ -72,9 +81,21 @@ public enum CollectionItems implements Items {
 
     /** @throws CommandException if an item has too few or too many strings */
     void check(Rows rows, List<byte[]> item) {
-        if (item.size() != length) {
+        if (item.size() != length && !(this == HASH && item.size() == length + 1)) {
             throw new CommandException("ERR an item of a " + rows.type().text() + " is " + form + ", but this one has "
                     + item.size() + " strings");
+        }
+    }
+
+    private static void putField(Rows rows, List<byte[]> item) {
+        Hash hash = new Hash(rows);
+        hash.put(item.getFirst(), item.get(1));
+        if (item.size() > 2) {
+            Long millis = Numbers.parse(item.getLast());
+            if (millis == null || millis < 0) {
+                throw new CommandException("ERR the deadline of a field is not a number of milliseconds since 1970");
+            }
+            hash.setDeadline(item.getFirst(), ((HashRows) rows).deadlineAt(millis));
         }
     }
 

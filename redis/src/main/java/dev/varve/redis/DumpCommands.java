@@ -38,11 +38,11 @@ final class DumpCommands {
     private static void dump(Call call, ReplyWriter out) {
         KeyView view = call.view();
         StoredValue value = view.get(call.key(1));
-        if (value == null) {
+        Rows rows = value == null || value.isString() ? null : call.rows(1, value.type());
+        if (value == null || (rows == null && !value.isString())) {
             out.nil();
             return;
         }
-        Rows rows = value.isString() ? null : view.rows(call.key(1));
         ValueWriter writer = new ValueWriter(bytes -> {
             Costs.pass(view, bytes);
             view.hold(bytes);
@@ -124,8 +124,6 @@ final class DumpCommands {
     private static long check(KeyView view, KeyType type, List<byte[]> item) {
         if (type == KeyType.ZSET && Doubles.parse(item.getLast()) == null) {
             throw new RdbException("a score is not a number");
-        } else if (type == KeyType.HASH && item.size() > 2) {
-            throw new CommandException("ERR a field of the hash has a deadline, which Varve does not support");
         }
         long bytes = 0;
         for (byte[] string : item) {
@@ -143,7 +141,7 @@ final class DumpCommands {
         if (value.type() == KeyType.STRING) {
             value.read(item -> view.put(key, item.getFirst(), 0));
         } else {
-            Rows rows = view.create(key, value.type());
+            Rows rows = Items.writable(view.create(key, value.type()), view);
             value.read(item -> Items.of(value.type()).add(rows, List.of(item)));
         }
     }

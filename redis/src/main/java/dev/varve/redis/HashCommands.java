@@ -73,7 +73,7 @@ final class HashCommands {
         } else if (by < 0 ? number < Long.MIN_VALUE - by : number > Long.MAX_VALUE - by) {
             throw new CommandException("ERR increment or decrement would overflow");
         }
-        hash.put(call.bytes(2), Numbers.text(number + by));
+        hash.update(call.bytes(2), Numbers.text(number + by));
         out.integer(number + by);
     }
 
@@ -91,7 +91,7 @@ final class HashCommands {
             throw new CommandException("ERR " + infinite);
         }
         call.view().spend(sum.length);
-        hashOrNew(call).put(call.bytes(2), sum);
+        hashOrNew(call).update(call.bytes(2), sum);
         out.bulk(sum);
     }
 

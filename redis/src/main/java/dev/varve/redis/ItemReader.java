@@ -50,7 +50,7 @@ public final class ItemReader {
 
     /** Reads all items, from which an equal collection can be built. */
     public ItemReader(byte[] key, Rows rows) {
-        this(key, rows, Items.of(rows.type())::item, true, false, Integer.MAX_VALUE);
+        this(key, rows, row -> Items.of(rows.type()).item(rows, row), true, false, Integer.MAX_VALUE);
     }
 
     private ItemReader(
@@ -77,7 +77,7 @@ public final class ItemReader {
      * @param limit the most items of a part
      */
     public static ItemReader members(byte[] key, Rows rows, boolean descending, long limit) {
-        return new ItemReader(key, rows, Items.of(rows.type())::item, false, descending, limit);
+        return new ItemReader(key, rows, row -> Items.of(rows.type()).item(rows, row), false, descending, limit);
     }
 
     /** Reads the consumer groups of a stream, as {@link StreamItems#progress} describes them. */

@@ -1,6 +1,8 @@
 package dev.varve.redis;
 
+import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Rows;
 import java.util.List;
 
@@ -9,7 +11,7 @@ import java.util.List;
  * of strings. Adding the items to an empty collection, in their order, gives an equal collection.
  *
  * <pre>
- * hash     field value
+ * hash     field value [deadline-millis]
  * set      member
  * list     element
  * zset     member score
@@ -34,6 +36,11 @@ public interface Items {
         };
     }
 
+    /** Returns rows that can take all items. The deadlines of a hash's fields need the time. */
+    static Rows writable(Rows rows, KeyView view) {
+        return rows.type() == KeyType.HASH ? HashRows.of(rows, view.times()) : rows;
+    }
+
     /** Returns the number of members, or of a stream's entries. Reads only the head. */
     long size(Rows rows);
 
@@ -49,7 +56,7 @@ public interface Items {
     }
 
     /** Returns the item for which a row stands. */
-    List<byte[]> item(Rows.Row row);
+    List<byte[]> item(Rows rows, Rows.Row row);
 
     /** Returns the items that follow those of the rows, because they stand in the head. */
     default List<List<byte[]>> lastItems(Rows rows) {
@@ -59,6 +66,7 @@ public interface Items {
     /**
      * Adds items in their order. A member that exists is replaced.
      *
+     * @param rows as {@link #writable} returns them
      * @throws CommandException if an item has the wrong form, or does not fit to the collection. The caller then
      *     discards the whole write
      */

@@ -55,7 +55,7 @@ public record MergeItems(byte[] key, KeyType type, boolean isFirst, long timeToL
             return Result.of(true);
         }
         Rows present = found == null ? null : view.rows(key);
-        Rows rows = present == null ? view.create(key, type) : present;
+        Rows rows = Items.writable(present == null ? view.create(key, type) : present, view);
         try {
             switch (type) {
                 case STREAM -> new StreamMerge(view, rows).add(items);
@@ -89,7 +89,7 @@ public record MergeItems(byte[] key, KeyType type, boolean isFirst, long timeToL
             form.add(rows, List.of(item));
         } else if (isFirst
                 && type == KeyType.HASH
-                && !Arrays.equals(new Hash(rows).get(item.getFirst()), item.getLast())) {
+                && !Arrays.equals(new Hash(rows).get(item.getFirst()), item.get(1))) {
             throw new CommandException("ERR the field \"" + CommandRights.shown(item.getFirst())
                     + "\" has another value. Store the items under another key");
         }

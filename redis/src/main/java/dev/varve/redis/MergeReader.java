@@ -81,7 +81,7 @@ public final class MergeReader {
             if (!items.isEmpty() && (items.size() == ITEMS_MAX || bytes[0] > ItemReader.PART_BYTES)) {
                 return false;
             }
-            items.add(CollectionItems.LIST.item(row));
+            items.add(CollectionItems.LIST.item(rows, row));
             to = row.suffix();
             return true;
         });

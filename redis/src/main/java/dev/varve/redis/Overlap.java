@@ -97,7 +97,7 @@ public final class Overlap {
                 case HASH -> {
                     byte[] value = new Hash(lost).get(item.getFirst());
                     shared += value == null ? 0 : 1;
-                    differs |= value != null && !Arrays.equals(value, item.getLast());
+                    differs |= value != null && !Arrays.equals(value, item.get(1));
                 }
                 default -> shared += NamedCollection.of(lost).contains(item.getFirst()) ? 1 : 0;
             }

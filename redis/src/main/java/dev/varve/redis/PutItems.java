@@ -40,7 +40,7 @@ public record PutItems(byte[] key, KeyType type, boolean replaces, long timeToLi
         Rows present = found == null ? null : view.rows(key);
         Rows rows = present == null ? view.create(key, type) : present;
         try {
-            Items.of(type).add(rows, items);
+            Items.of(type).add(Items.writable(rows, view), items);
         } catch (CommandException e) {
             throw new StoreException(
                     StoreException.Kind.INVALID_ARGUMENT,

@@ -16,6 +16,7 @@ public final class RedisCommands {
 
     static {
         add(HashCommands.family());
+        add(FieldExpiryCommands.family());
         add(SetCommands.family());
         add(ListCommands.family());
         add(SortedSetCommands.family());

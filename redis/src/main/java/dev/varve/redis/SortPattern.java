@@ -60,7 +60,7 @@ final class SortPattern {
             StoredValue value = view.get(key);
             return value != null && value.isString() ? value.bytes() : null;
         }
-        Rows rows = view.rows(key);
+        Rows rows = call.visible(view.rows(key));
         return rows == null || rows.type() != KeyType.HASH
                 ? null
                 : new Hash(rows).get(Arrays.copyOfRange(pattern, arrow + 2, pattern.length));

@@ -43,7 +43,7 @@ public final class StreamItems implements Items {
     }
 
     @Override
-    public List<byte[]> item(Rows.Row row) {
+    public List<byte[]> item(Rows rows, Rows.Row row) {
         byte[] suffix = row.suffix();
         return switch (suffix[0]) {
             case Layout.ENTRY -> {

@@ -125,7 +125,7 @@ class StreamTest {
 
     private String exported() {
         List<List<byte[]>> items = new ArrayList<>();
-        rows.scan(ITEMS.from(rows), ITEMS.to(rows), false, row -> items.add(ITEMS.item(row)));
+        rows.scan(ITEMS.from(rows), ITEMS.to(rows), false, row -> items.add(ITEMS.item(rows, row)));
         items.addAll(ITEMS.lastItems(rows));
         return items.stream()
                 .map(item -> item.stream().map(CountingRows::text).collect(Collectors.joining(" ", "", "\n")))

@@ -36,6 +36,11 @@ final class GrowthRows {
             1 HSTRLEN hash a | N HGETALL hash | N HKEYS hash | N HVALS hash | 1 HRANDFIELD hash
             1 HRANDFIELD hash 5 WITHVALUES | 1 HRANDFIELD hash -5 | 1 HSCAN hash 0 | 1 HSCAN hash 2000000000 MATCH no*
             1 HDEL hash f$mid
+            1 HEXPIRE timed 1000 FIELDS 1 f$mid | 1 HPEXPIRE timed 1000 LT FIELDS 1 f1 | 1 HTTL timed FIELDS 1 f1
+            1 HEXPIREAT timed 4000000000 FIELDS 1 f2 | 1 HPEXPIREAT timed 1 FIELDS 1 f3 | 1 HPTTL timed FIELDS 1 f2
+            1 HEXPIRETIME timed FIELDS 1 f2 | 1 HPEXPIRETIME timed FIELDS 1 f2 | 1 HPERSIST timed FIELDS 1 f1
+            1 HGETEX timed EX 50 FIELDS 1 f4 | 1 HSETEX timed EX 50 FIELDS 1 a 1 | 1 HGETDEL timed FIELDS 1 f5
+            1 HLEN timed | 1 HRANDFIELD timed | 1 HSCAN timed 0 | 1 HSET timed f6 2 | N HGETALL timed
             1 SADD set a b | 1 SMOVE set few a | 1 SCARD set | 1 SISMEMBER set m$mid | 1 SMISMEMBER set a m$mid
             N SMEMBERS set | 1 SRANDMEMBER set | 1 SRANDMEMBER set 5 | 1 SRANDMEMBER set -5 | 1 SSCAN set 0 MATCH no*
             N SUNION set few | 1 SINTER set few | 1 SINTER set none | N SINTER set set | 1 SDIFF few set

@@ -117,6 +117,7 @@ class GrowthTest {
      */
     static void fill(LocalRedis redis, int members) {
         redis.fill("HSET hash", members, i -> "f" + i + " 1");
+        redis.fill("HSETEX timed EX 9000 FIELDS " + FEW, members, FEW, i -> "f" + i + " 1");
         redis.fill("SADD set", members, i -> "m" + i);
         redis.fill("SADD few", 10, i -> "m" + i);
         redis.fill("RPUSH list", members, i -> "e" + i);

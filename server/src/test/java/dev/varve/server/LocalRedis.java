@@ -123,9 +123,13 @@ final class LocalRedis implements AutoCloseable {
 
     /** Sends a command with the arguments for so many members, in parts. */
     void fill(String command, int members, IntFunction<String> arguments) {
-        for (int first = 0; first < members; first += MEMBERS_AT_ONCE) {
+        fill(command, members, MEMBERS_AT_ONCE, arguments);
+    }
+
+    void fill(String command, int members, int atOnce, IntFunction<String> arguments) {
+        for (int first = 0; first < members; first += atOnce) {
             StringBuilder line = new StringBuilder(command);
-            for (int i = first; i < Math.min(members, first + MEMBERS_AT_ONCE); i++) {
+            for (int i = first; i < Math.min(members, first + atOnce); i++) {
                 line.append(' ').append(arguments.apply(i));
             }
             assertThat(call(line.toString())).doesNotStartWith("-");

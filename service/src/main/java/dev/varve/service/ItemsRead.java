@@ -1,10 +1,12 @@
 package dev.varve.service;
 
+import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.ItemReader;
+import dev.varve.redis.Items;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
@@ -59,7 +61,7 @@ final class ItemsRead {
                         ServiceException.Kind.WRONG_TYPE,
                         "the key holds a " + head.type().text() + ", but only a stream has groups");
             }
-            Rows rows = KeyRows.reading(keys, key, head);
+            Rows rows = HashRows.visible(KeyRows.reading(keys, key, head), reading.replica::times);
             ItemReader members = query.groups()
                     ? ItemReader.groups(key, rows, query.descending(), query.limit())
                     : ItemReader.members(key, rows, query.descending(), query.limit());
@@ -72,7 +74,7 @@ final class ItemsRead {
             ItemsReader.Page page = new ItemsReader.Page(
                     key,
                     head.type(),
-                    head.size(),
+                    Items.of(head.type()).size(rows),
                     new RevisionToken(reading.store.incarnation(), stored.revision()),
                     ValueRead.expiresInMillis(reading.replica, stored.deadlineMicros()),
                     items,

@@ -2,6 +2,7 @@ package dev.varve.service;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
 import dev.varve.commands.operations.KeyType;
@@ -127,7 +128,8 @@ public final class RangeEntries implements AutoCloseable {
             if (step != Step.COLLECTION || query.shown() != RangeQuery.Shown.ITEMS) {
                 return step;
             }
-            parts = new ItemReader(key(), KeyRows.reading(keys(), key(), head()));
+            parts = new ItemReader(
+                    key(), HashRows.visible(KeyRows.reading(keys(), key(), head()), reading.replica::times));
             part = -1;
             return Step.NOTHING; // The first item may need memory.
         } catch (RuntimeException e) {

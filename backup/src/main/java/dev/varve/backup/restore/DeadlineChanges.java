@@ -5,7 +5,9 @@ import static java.util.Objects.requireNonNull;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.commands.DeadlineRow;
+import dev.varve.commands.collections.Head;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.engine.StoreRestore;
 import dev.varve.storage.format.FrameEncoder;
@@ -60,6 +62,10 @@ final class DeadlineChanges {
                 byte[] key = DeadlineRow.key(row.key());
                 long deadline = DeadlineRow.deadlineMicros(row.key());
                 IndexEntry entry = state.entry(Frames.USER, key, false);
+                if (entry != null && entry.attributes() && fieldsDueMicros(state, key, entry) == deadline) {
+                    add(FrameKind.PUT, Frames.SYSTEM, row.key()); // The fields of a hash keep their deadlines.
+                    writeIfLarger(WRITE_BYTES);
+                }
                 if (entry == null || entry.deadlineMicros() != deadline || entry.revision() > rows.revision()) {
                     continue;
                 }
@@ -82,6 +88,15 @@ final class DeadlineChanges {
                 writeIfLarger(WRITE_BYTES);
             }
             writeIfLarger(0);
+        }
+    }
+
+    private static long fieldsDueMicros(StateMachine state, byte[] key, IndexEntry head) throws IOException {
+        StateMachine.Found found = requireNonNull(state.get(Frames.USER, key, head.revision(), false));
+        try {
+            return Head.decode(found.value()).fieldsDueMicros();
+        } catch (StoreException e) {
+            return 0; // One head that cannot be decoded must not stop the restore.
         }
     }
 

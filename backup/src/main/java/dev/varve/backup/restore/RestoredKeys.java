@@ -6,9 +6,11 @@ import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.commands.DeadlineRow;
+import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
 import dev.varve.commands.operations.Rows;
+import dev.varve.commands.operations.Times;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreReader;
@@ -264,13 +266,18 @@ public final class RestoredKeys implements Closeable {
                 : new RestoredKey(item.key(), item.value(), null, deadlineMicros);
     }
 
-    /** Opens the rows of a key that holds a collection. */
+    /** Opens the rows of a key that holds a collection. A hash lacks the fields that have expired by now. */
     public Rows rows(RestoredKey key) {
-        return KeyRows.reading(open.stored, key.key(), requireNonNull(key.head(), "the key holds a string"));
+        Rows rows = KeyRows.reading(open.stored, key.key(), requireNonNull(key.head(), "the key holds a string"));
+        return HashRows.visible(rows, () -> new Times(open.replayed.nowMicros(), open.replayed.nowMicros()));
     }
 
     /** Returns the time to live that a key gets now: null if it does not expire, not positive if it is left out. */
     public @Nullable Duration timeLeft(RestoredKey key) {
+        Head head = key.head();
+        if (head != null && head.fieldsDueMicros() != 0 && rows(key) instanceof HashRows hash && hash.isEmpty()) {
+            return Duration.ZERO;
+        }
         return key.deadlineMicros() == 0
                 ? null
                 : Duration.of(

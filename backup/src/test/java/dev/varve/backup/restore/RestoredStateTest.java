@@ -10,7 +10,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.restore.ArchivedStore.Restored;
+import dev.varve.commands.Command;
 import dev.varve.commands.DeadlineRow;
+import dev.varve.commands.LocalSequencer;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.Sender;
+import dev.varve.commands.Write;
+import dev.varve.commands.collections.HashRows;
+import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserRow;
 import dev.varve.storage.Durability;
@@ -31,6 +41,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -193,6 +204,44 @@ class RestoredStateTest {
                 assertThat(key == null ? "absent" : "head " + key.isHead())
                         .isEqualTo(policy == DeadlinePolicy.EXTEND ? "head true" : "absent");
                 assertThat(keys.row(row, 0, false) != null).isEqualTo(policy == DeadlinePolicy.EXTEND);
+            }
+        }
+    }
+
+    /** Creates a hash whose only field expires in an hour. The result is that deadline. */
+    private record PutExpiringField() implements Operation {
+        @Override
+        public List<byte[]> keys() {
+            return List.of(bytes("hash"));
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            HashRows hash = HashRows.of(view.create(bytes("hash"), KeyType.HASH), view.times());
+            HashRows.Deadline deadline = hash.deadlineAt(view.times().wallMicros() / 1000 + 3_600_000);
+            hash.put(new byte[] {1, 'f'}, NOTHING);
+            hash.setDeadline(new byte[] {1, 'f'}, deadline);
+            return Result.of(deadline.micros());
+        }
+    }
+
+    @Test
+    void theFieldsOfAHashKeepTheirDeadlinesWithEveryPolicy() throws IOException {
+        source.start();
+        CompletableFuture<Outcome> outcome = new CompletableFuture<>();
+        long deadline;
+        try (LocalSequencer sequencer = new LocalSequencer(source.store, Thread::startVirtualThread)) {
+            Command command = new Write().add(new PutExpiringField()).command(Sender.SYSTEM);
+            sequencer.submit(command, Durability.MAJORITY, Long.MAX_VALUE, outcome::complete);
+            deadline = ((Outcome.Committed) outcome.join()).results().getFirst().number();
+        }
+        source.archive();
+        assertThat(read(DeadlinePolicy.KEEP, "")).containsExactly("hash null");
+        source.pass(ofDays(1));
+        assertThat(read(DeadlinePolicy.KEEP, "")).containsExactly("hash PT0S");
+        for (DeadlinePolicy policy : DeadlinePolicy.values()) {
+            try (Restored restored = restore(policy)) { // The row lets a server delete the field.
+                assertThat(restored.rows()).contains(DeadlineRow.of(deadline, bytes("hash")));
             }
         }
     }

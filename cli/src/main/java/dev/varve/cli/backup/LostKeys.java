@@ -87,14 +87,14 @@ final class LostKeys {
     }
 
     boolean isExpired(RestoredKey key) {
-        Duration left = restored.timeLeft(key);
+        Duration left = restored.timeLeft(renamed(key, to, from));
         return left != null && !left.isPositive();
     }
 
     /** Returns the time to live of a key that had time left when it was compared. */
     @Nullable
     Duration ttl(RestoredKey key) {
-        Duration left = restored.timeLeft(key);
+        Duration left = restored.timeLeft(renamed(key, to, from));
         return left == null ? null : Duration.ofMillis(Math.max(1, left.toMillis()));
     }
 }

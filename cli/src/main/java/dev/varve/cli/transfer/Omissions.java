@@ -20,7 +20,7 @@ final class Omissions {
         FORBIDDEN,
         /** The key got another type, or lost a group, or is a list that changed between two pieces. */
         CHANGED,
-        /** Fields of a hash expire. */
+        /** Redis does not tell when the fields of a hash expire. */
         FIELD_EXPIRY
     }
 
@@ -59,7 +59,9 @@ final class Omissions {
                         case CHANGED ->
                             "Missing or not exact, because they changed while they were read: " + keys
                                     + " Stop the writers, and import them again.";
-                        case FIELD_EXPIRY -> "The expiry of hash fields is not imported, so these fields stay: " + keys;
+                        case FIELD_EXPIRY ->
+                            "Redis refused HPEXPIRETIME, so the fields of these hashes do not expire: " + keys
+                                    + " Allow that command, and import them again.";
                     });
         });
         return findings;

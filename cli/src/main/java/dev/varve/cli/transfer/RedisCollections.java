@@ -29,6 +29,8 @@ final class RedisCollections {
     /** The rest of a group is dropped and read one by one, if so much of it is in memory. */
     private static final int GROUP_BYTES_MAX = 8 << 20;
 
+    private static final long NO_DEADLINE = -1;
+
     private final Omissions omissions;
     private final Consumer<CollectionPart> parts;
 
@@ -46,7 +48,10 @@ final class RedisCollections {
     /** The connection that watches the list for changes, or null. */
     private @Nullable RedisConnection watching;
 
-    private boolean fieldsExpire;
+    /** A part of a hash that waits for the deadlines of its fields, also while the connection is replaced. */
+    private @Nullable CollectionPart undated;
+
+    private boolean lacksDeadlines;
 
     /** @param parts receives parts with the keys that Redis has */
     RedisCollections(Omissions omissions, Consumer<CollectionPart> parts) {
@@ -155,7 +160,11 @@ final class RedisCollections {
             large.addFirst(collection);
             part = 0;
         }
-        if (collection.isComplete) {
+        if (undated != null) {
+            parts.accept(withDeadlines(redis, collection.key, undated));
+            undated = null;
+            return;
+        } else if (collection.isComplete) {
             finish(redis, collection);
             return;
         }
@@ -175,22 +184,36 @@ final class RedisCollections {
         }
         List<List<byte[]>> items = collection.take(reply);
         if (!items.isEmpty()) {
-            parts.accept(part(collection, part++, items, millisLeft));
+            CollectionPart piece = part(collection, part++, items, millisLeft);
             isBegun = true;
-            if (fieldsMayExpire && !fieldsExpire && collection.type.equals("hash")) {
-                fieldsExpire = fieldsExpire(redis, collection.key, items);
+            if (fieldsMayExpire && collection.type.equals("hash")) {
+                undated = piece;
+            } else {
+                parts.accept(piece);
             }
         }
     }
 
-    private static boolean fieldsExpire(RedisConnection redis, byte[] key, List<List<byte[]>> items)
-            throws IOException {
-        List<Object> command = new ArrayList<>(List.of("HPTTL", key, "FIELDS", items.size()));
+    private CollectionPart withDeadlines(RedisConnection redis, byte[] key, CollectionPart piece) throws IOException {
+        List<List<byte[]>> items = piece.items();
+        List<Object> command = new ArrayList<>(List.of("HPEXPIRETIME", key, "FIELDS", items.size()));
         items.forEach(item -> command.add(item.getFirst()));
         redis.send(strings(command.toArray()));
         redis.flush();
-        return redis.receive() instanceof List<?> times
-                && times.stream().anyMatch(time -> time instanceof Long millis && millis >= 0);
+        if (!(redis.receive() instanceof List<?> times) || times.size() != items.size()) {
+            lacksDeadlines = true;
+            return piece;
+        }
+        List<List<byte[]>> dated = new ArrayList<>();
+        for (int i = 0; i < items.size(); i++) {
+            List<byte[]> item = items.get(i);
+            if (!(times.get(i) instanceof Long millis) || millis == NO_DEADLINE) {
+                dated.add(item);
+            } else { // A field that has expired meanwhile gets a deadline that has passed.
+                dated.add(List.of(strings(item.getFirst(), item.getLast(), Math.max(0, millis))));
+            }
+        }
+        return new CollectionPart(key, piece.type(), piece.part(), dated, piece.ttl());
     }
 
     private void finish(RedisConnection redis, RedisCollection collection) throws IOException {
@@ -200,7 +223,7 @@ final class RedisCollections {
                 omissions.add(Omissions.Reason.CHANGED, collection.key);
             }
         }
-        if (fieldsExpire) {
+        if (lacksDeadlines) {
             omissions.add(Omissions.Reason.FIELD_EXPIRY, collection.key);
         }
         next();
@@ -211,6 +234,6 @@ final class RedisCollections {
         part = 0;
         isBegun = false;
         watching = null;
-        fieldsExpire = false;
+        lacksDeadlines = false;
     }
 }

@@ -192,6 +192,7 @@ class MergeTest {
                 "HSET a:hash f 1 g 2",
                 "SADD a:set x y",
                 "ZADD a:zset 1 x 2 y",
+                "HSETEX e:hash PXAT 4000000000000 FIELDS 2 f 1 g 2",
                 "RPUSH t:gone 1",
                 "RPUSH t:live 1",
                 "EXPIRE t:gone 100000",
@@ -332,6 +333,19 @@ class MergeTest {
         assertThat(server.call("LRANGE t:live 0 -1")).isEqualTo("1 2");
         assertThat(server.call("TTL t:live")).isEqualTo("-1");
         assertThat(Long.parseLong(server.call("TTL t:gone"))).isBetween(90_000L, 100_000L);
+    }
+
+    @Test
+    void lostFieldsComeBackWithTheirDeadlines() {
+        restore(ExitCode.OK, "--prefix e: --yes");
+        assertThat(server.call("HPEXPIRETIME e:hash FIELDS 1 f")).isEqualTo("4000000000000");
+        assertThat(restore(ExitCode.OK, "--prefix e:")).containsPattern("same +1 ");
+        restore(ExitCode.OK, "--prefix e: --as beside: --yes");
+        assertThat(server.call("HPEXPIRETIME beside:hash FIELDS 1 f")).isEqualTo("4000000000000");
+
+        server.call("HDEL e:hash f", "HPEXPIREAT e:hash 4000000000007 FIELDS 1 g");
+        restore(ExitCode.OK, "--prefix e: --merge --yes");
+        assertThat(server.call("HPEXPIRETIME e:hash FIELDS 2 f g")).isEqualTo("4000000000000 4000000000007");
     }
 
     @Test

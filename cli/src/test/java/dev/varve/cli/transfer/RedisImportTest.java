@@ -339,23 +339,24 @@ class RedisImportTest {
 
     /** The Redis of the other tests has neither modules nor fields that expire. */
     @Test
-    void typesOfModulesAndTheExpiryOfFieldsAreNamed() throws Exception {
+    void typesOfModulesAreNamedAndFieldsKeepTheirDeadlines() throws Exception {
         Map<String, String> replies = Map.of(
                 "INFO", "$24\r\ndb0:keys=2,subexpiry=1\r\n",
                 "SCAN 0", "*2\r\n$1\r\n0\r\n*2\r\n$3\r\ndoc\r\n$1\r\nh",
                 "TYPE doc", "+ReJSON-RL",
                 "TYPE h", "+hash",
-                "HSCAN h", "*2\r\n$1\r\n0\r\n*2\r\n$1\r\nf\r\n$1\r\nv",
+                "HSCAN h", "*2\r\n$1\r\n0\r\n*6" + "\r\n$1\r\nf\r\n$1\r\nv\r\n$1\r\ng\r\n$1\r\nv\r\n$1\r\nh\r\n$1\r\nv",
                 "PTTL h", ":-1",
-                "HPTTL h", "*1\r\n:5000");
+                "HPEXPIRETIME h", "*3\r\n:4000000000000\r\n:-1\r\n:-2");
         try (ServerSocket listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             Thread answering = Thread.ofVirtual().start(() -> answer(listener, replies));
             assertThat(importFrom("redis://127.0.0.1:" + listener.getLocalPort()))
                     .isEqualTo(ExitCode.FAILED);
             answering.join(TIMEOUT);
         }
-        assertThat(shell.err())
-                .contains("Imported 1 entries", "1 ReJSON-RL, such as 'doc'", "expiry of hash fields", "such as 'h'");
+        assertThat(shell.err()).contains("Imported 1 entries", "1 ReJSON-RL, such as 'doc'");
+        assertThat(shell.run("export", "-", "--url", url(server))).isEqualTo(ExitCode.OK);
+        assertThat(shell.out().replace('"', '\'')).contains("'items':[['f','v','4000000000000'],['g','v']]");
     }
 
     /** Answers the commands of one connection by their first two words. */

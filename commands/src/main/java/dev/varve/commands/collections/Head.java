@@ -131,8 +131,14 @@ public final class Head {
             case ZSET -> count / 2;
             case STREAM ->
                 fields.length < Long.BYTES ? 0 : ByteBuffer.wrap(fields).getLong();
-            case STRING, HASH, SET, LIST -> count;
+            case HASH -> HashRows.size(count, fields);
+            case STRING, SET, LIST -> count;
         };
+    }
+
+    /** Returns when the leader next deletes overdue fields of this hash; 0 for never. */
+    public long fieldsDueMicros() {
+        return HashRows.dueMicros(type, fields);
     }
 
     /** Returns the size of all suffixes and values. */

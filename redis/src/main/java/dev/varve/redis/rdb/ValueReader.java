@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * Reads one value as the items that {@code dev.varve.redis.Items} describes. A string is one item. A field of a hash
- * that expires has a third string: its deadline, in milliseconds since 1970. Scores are passed on unchecked.
+ * Reads one value as the items that {@code dev.varve.redis.Items} describes. A string is one item. Scores are passed on
+ * unchecked.
  */
 public final class ValueReader {
 

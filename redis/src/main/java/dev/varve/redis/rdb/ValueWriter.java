@@ -1,5 +1,7 @@
 package dev.varve.redis.rdb;
 
+import dev.varve.commands.collections.HashRows;
+import dev.varve.commands.collections.HashRows.Deadline;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.streams.Stream;
 import dev.varve.redis.types.ElementList;
@@ -30,7 +32,13 @@ public final class ValueWriter {
             case LIST -> dump(Encoding.LIST, () -> list(new ElementList(rows)));
             case SET -> dump(Encoding.SET, () -> members(NamedCollection.of(rows)));
             case ZSET -> dump(Encoding.ZSET, () -> members(NamedCollection.of(rows)));
-            case HASH -> dump(Encoding.HASH, () -> members(NamedCollection.of(rows)));
+            case HASH -> {
+                Hash hash = new Hash(rows);
+                long earliest = rows instanceof HashRows ? earliestMillis(hash) : Long.MAX_VALUE;
+                yield earliest == Long.MAX_VALUE
+                        ? dump(Encoding.HASH, () -> members(hash))
+                        : dump(Encoding.EXPIRING_HASH, () -> expiringHash(hash, earliest));
+            }
             case STREAM -> {
                 Stream stream = new Stream(rows);
                 yield dump(StreamWriter.encoding(stream), () -> new StreamWriter(out, memory).write(stream));
@@ -49,6 +57,28 @@ public final class ValueWriter {
         out.length(list.size());
         list.visit(End.FIRST, 0, list.size(), row -> {
             out.string(row.value());
+            return true;
+        });
+    }
+
+    private static long earliestMillis(Hash hash) {
+        long[] earliest = {Long.MAX_VALUE};
+        hash.forEach(row -> {
+            Deadline deadline = hash.deadline(hash.name(row));
+            earliest[0] = Math.min(earliest[0], deadline == null ? Long.MAX_VALUE : deadline.wallMillis());
+            return true;
+        });
+        return earliest[0];
+    }
+
+    private void expiringHash(Hash hash, long earliestMillis) {
+        out.littleEndian(earliestMillis, Long.BYTES);
+        out.length(hash.size());
+        hash.forEach(row -> {
+            Deadline deadline = hash.deadline(hash.name(row));
+            out.length(deadline == null ? 0 : deadline.wallMillis() - earliestMillis + 1);
+            out.string(hash.name(row));
+            out.string(Hash.value(row));
             return true;
         });
     }

@@ -1,5 +1,7 @@
 package dev.varve.redis.types;
 
+import dev.varve.commands.collections.HashRows;
+import dev.varve.commands.collections.HashRows.Deadline;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.Rows.Row;
 import java.nio.ByteBuffer;
@@ -25,17 +27,39 @@ public final class Hash extends NamedCollection {
         return Math.max(0, Names.isLong(name) ? stored - Integer.BYTES - name.length : stored);
     }
 
-    /** Sets a field, and returns whether it is new. */
+    /** Sets a field without a deadline, and returns whether it is new. */
     public boolean put(byte[] name, byte[] value) {
-        byte[] stored = value;
-        if (Names.isLong(name)) {
-            stored = ByteBuffer.allocate(Integer.BYTES + name.length + value.length)
-                    .putInt(name.length)
-                    .put(name)
-                    .put(value)
-                    .array();
+        return rows.put(Names.suffix(name), stored(name, value));
+    }
+
+    /** Sets a field, which keeps its deadline. */
+    public void update(byte[] name, byte[] value) {
+        if (rows instanceof HashRows expiring) {
+            expiring.update(Names.suffix(name), stored(name, value));
+        } else {
+            put(name, value);
         }
-        return rows.put(Names.suffix(name), stored);
+    }
+
+    private static byte[] stored(byte[] name, byte[] value) {
+        if (!Names.isLong(name)) {
+            return value;
+        }
+        return ByteBuffer.allocate(Integer.BYTES + name.length + value.length)
+                .putInt(name.length)
+                .put(name)
+                .put(value)
+                .array();
+    }
+
+    /** Returns the deadline of a field, or null. */
+    public @Nullable Deadline deadline(byte[] name) {
+        return rows instanceof HashRows expiring ? expiring.deadline(Names.suffix(name)) : null;
+    }
+
+    /** See {@link HashRows#setDeadline}. The hash must have been opened on such rows. */
+    public boolean setDeadline(byte[] name, @Nullable Deadline deadline) {
+        return ((HashRows) rows).setDeadline(Names.suffix(name), deadline);
     }
 
     @Override

@@ -18,9 +18,6 @@ final class UnknownCommands {
     static {
         add("moving keys to another server. Use DUMP and RESTORE", "restore-asking migrate");
         add("swapping databases. Use MOVE or RENAME", "swapdb");
-        add(
-                "the expiry of hash fields. Use EXPIRE on the key",
-                "hexpire hpexpire hexpireat hpexpireat hexpiretime hpexpiretime httl hpttl hpersist hgetex hsetex");
         add("Redis's diagnostics. Use the metrics of the HTTP port", "debug pfdebug pfselftest");
         add("Redis's replication. Use varve cluster", "replicaof slaveof sync psync replconf failover");
         add("stopping the server by a command. Send it SIGTERM", "shutdown");

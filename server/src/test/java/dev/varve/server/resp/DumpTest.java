@@ -167,7 +167,7 @@ class DumpTest {
                 String what = HexFormat.of().formatHex(pipeline.get(i).getLast().getBytes(ISO_8859_1));
                 assertThat(replies.get(i).text() + dump)
                         .as(what)
-                        .matches("(?s)\\+OK\\$.*|-ERR (Bad data format: |a field of).*\\$-1");
+                        .matches("(?s)\\+OK\\$.*|-ERR Bad data format: .*\\$-1");
                 if (!dump.equals("$-1")) {
                     again.add(List.of("RESTORE", "again" + i, "0", dump.split(" ", 2)[1]));
                 }

@@ -2,6 +2,7 @@ package dev.varve.server.resp;
 
 import dev.varve.server.resp.RedisSocket.Reply;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -38,12 +39,22 @@ final class Dumps {
                                 .replace(",-0", ",0");
                     case "+set" ->
                         RandomFamily.sorted(ask(server, "SMEMBERS", key), 1).flat();
-                    case "+hash" ->
-                        RandomFamily.sorted(ask(server, "HGETALL", key), 2).flat();
+                    case "+hash" -> fields(server, key);
                     default ->
                         server.call("XRANGE", key, "-", "+")
                                 + server.call("XPENDING", key, "g").replace("'" + key + "'", "");
                 };
+    }
+
+    private static String fields(RedisSocket server, String key) throws IOException {
+        Reply pairs = RandomFamily.sorted(ask(server, "HGETALL", key), 2);
+        List<String> times = new ArrayList<>(
+                List.of("HPEXPIRETIME", key, "FIELDS", "" + pairs.elements().size() / 2));
+        for (int i = 0; i < pairs.elements().size(); i += 2) {
+            times.add(bytes(pairs.elements().get(i)));
+        }
+        String deadlines = server.call(times.toArray(String[]::new));
+        return pairs.flat() + (deadlines.startsWith("-ERR unknown command") ? "" : deadlines);
     }
 
     /** Describes all of a value but the nodes in which Redis keeps a stream. */

@@ -79,6 +79,7 @@ class RedisComparisonTest {
         families.put("sortedsets", RandomSortedSets::new);
         families.put("sorts", RandomSorts::new);
         families.put("places", RandomPlaces::new);
+        families.put("fields", RandomFields::new);
         return families;
     }
 
@@ -96,6 +97,9 @@ class RedisComparisonTest {
                 RedisSocket actual = connect(varve.port)) {
             FamilyComparison comparison = new FamilyComparison(expected, actual, modes);
             for (String name : names) {
+                if (name.equals("fields") && !expected.call("HTTL").contains("number of arguments")) {
+                    continue; // Redis has them since 7.4.
+                }
                 var family = Objects.requireNonNull(families().get(name), "there is no family " + name);
                 differences.addAll(comparison.differences(family, SEED, FAMILY_COMMANDS));
             }

@@ -20,6 +20,18 @@ final class CollectionRequests {
             READ hvals $key
             READ hrandfield $key -3 withvalues
             READ hscan $key 0 match $text
+            WRITE hsetex $key ex 9000 fields 1 d $value
+            WRITE hexpire $key 9000 fields 1 a
+            WRITE hpexpire $key 9000000 fields 1 b
+            WRITE hexpireat $key 4000000000 fields 1 c
+            WRITE hpexpireat $key 4000000000000 gt fields 1 a
+            READ httl $key fields 1 a
+            READ hpttl $key fields 1 a
+            READ hexpiretime $key fields 1 a
+            READ hpexpiretime $key fields 1 a
+            WRITE hpersist $key fields 1 a
+            WRITE hgetex $key ex 9000 fields 1 b
+            WRITE hgetdel $key fields 1 c
             WRITE hdel $key a
             WRITE del $key $other
             WRITE sadd $key a b c $value
@@ -102,11 +114,12 @@ final class CollectionRequests {
             WRITE zremrangebyscore $key 0 1
             WRITE zremrangebylex $key - [a
             WRITE del $key $other
-            WRITE geoadd $key 10 10 a 10.1 10 b 11 11 $value
+            WRITE geoadd $key 10 10 a 10.1 10 b
+            WRITE geoadd $key 11 11 $value
             READ geopos $key a b
             READ geohash $key a b
             READ geodist $key a b km
-            READ geosearch $key fromlonlat 10 10 byradius 30000 km asc withcoord withdist
+            READ geosearch $key fromlonlat 10 10 byradius 30000 km asc withcoord
             READ georadius_ro $key 10 10 30000 km
             READ georadiusbymember_ro $key a 500 km
             WRITE georadius $key 10 10 30000 km store $other

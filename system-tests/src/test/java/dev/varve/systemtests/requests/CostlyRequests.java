@@ -75,6 +75,10 @@ final class CostlyRequests {
             2000 hmset $key <$key $value>
             2000 hmget $key <$key>
             2000 hdel $key <$key>
+            2000 hsetex $key ex 9000 fields $count <$key 1>
+            2000 hexpire $key 9000 fields $count <$key>
+            2000 hgetex $key ex 9000 fields $count <$key>
+            2000 hgetdel $key fields $count <$key>
             2000 sadd $key <$key>
             2000 smismember $key <$key>
             2000 srem $key <$key>

@@ -1,0 +1,256 @@
+package dev.varve.redis;
+
+import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
+import static dev.varve.redis.RedisCommand.Flag.FAST;
+import static dev.varve.redis.RedisCommand.Flag.TAKES;
+
+import dev.varve.commands.collections.HashRows;
+import dev.varve.commands.collections.HashRows.Deadline;
+import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.Numbers;
+import dev.varve.commands.operations.Rows;
+import dev.varve.commands.operations.Times;
+import dev.varve.redis.types.Hash;
+import dev.varve.storage.format.ClusterLevel;
+import java.util.List;
+import java.util.Locale;
+import java.util.function.BiConsumer;
+import java.util.function.ToLongBiFunction;
+import org.jspecify.annotations.Nullable;
+
+/** The commands on hashes that name their fields after the word {@code FIELDS}. Most of them concern deadlines. */
+final class FieldExpiryCommands {
+
+    // The replies for one field.
+    private static final int MISSING = -2;
+    private static final int NO_DEADLINE = -1;
+    private static final int UNCHANGED = 0;
+    private static final int CHANGED = 1;
+    private static final int DELETED = 2;
+
+    private static final String MISPLACED = "ERR Mandatory argument FIELDS is missing or not at the right position";
+    private static final String NOT_POSITIVE = "ERR Number of fields must be a positive integer";
+
+    /** The forms of a time, by their options. */
+    private enum Unit {
+        EX(1000, false),
+        PX(1, false),
+        EXAT(1000, true),
+        PXAT(1, true);
+
+        private final long millis;
+        private final boolean absolute;
+
+        Unit(long millis, boolean absolute) {
+            this.millis = millis;
+            this.absolute = absolute;
+        }
+
+        static @Nullable Unit at(Call call, int index) {
+            for (Unit unit : values()) {
+                if (call.is(index, unit.name())) {
+                    return unit;
+                }
+            }
+            return null;
+        }
+
+        Deadline parse(Call call, int index) {
+            long time = call.number(index);
+            Times now = call.view().times();
+            long baseMillis = absolute ? 0 : now.wallMicros() / 1000;
+            if (time < 0) {
+                throw new CommandException("ERR invalid expire time, must be >= 0");
+            } else if (time > (Deadline.WALL_MILLIS_MAX - baseMillis) / millis) {
+                throw CommandException.expireTime(call.text(0).toLowerCase(Locale.ROOT));
+            }
+            return absolute
+                    ? Deadline.at(time * millis, now)
+                    : new Deadline(now.clusterMicros() + 1000 * time * millis, baseMillis + time * millis);
+        }
+
+        /** Rounds up, so that a field which exists never has 0 left. */
+        long of(Deadline deadline, Times now) {
+            return absolute
+                    ? Math.ceilDiv(deadline.wallMillis(), millis)
+                    : Math.ceilDiv(deadline.micros() - now.clusterMicros(), 1000 * millis);
+        }
+    }
+
+    /**
+     * The options of {@code HGETEX} or {@code HSETEX}.
+     *
+     * @param other whether the command has its option without a time: {@code PERSIST} or {@code KEEPTTL}
+     * @param condition the index of {@code FNX} or {@code FXX}; 0 for none
+     * @param first the index of the first field
+     */
+    private record Options(@Nullable Deadline deadline, boolean other, int condition, int first) {
+
+        static Options parse(Call call, boolean sets) {
+            String otherWord = sets ? "KEEPTTL" : "PERSIST";
+            Deadline deadline = null;
+            boolean other = false;
+            int condition = 0;
+            int i = 2;
+            for (; i + 1 < call.size() && !call.is(i, "FIELDS"); i++) {
+                Unit unit = Unit.at(call, i);
+                if (sets && (call.is(i, "FNX") || call.is(i, "FXX"))) {
+                    if (condition > 0) {
+                        throw new CommandException("ERR Only one of FXX or FNX arguments can be specified");
+                    }
+                    condition = i;
+                } else if (unit == null && !call.is(i, otherWord)) {
+                    throw new CommandException("ERR unknown argument: " + call.shown(i));
+                } else if (other || deadline != null) {
+                    throw new CommandException(
+                            "ERR Only one of EX, PX, EXAT, PXAT or " + otherWord + " arguments can be specified");
+                } else {
+                    other = unit == null;
+                    deadline = unit == null ? null : unit.parse(call, ++i);
+                }
+            }
+            return new Options(
+                    deadline, other, condition, fields(call, i, sets ? 2 : 1, "ERR invalid number of fields"));
+        }
+    }
+
+    private FieldExpiryCommands() {}
+
+    static Family family() {
+        return new Family("hash", ClusterLevel.MORE_REDIS)
+                .write("hexpire", -6, Keys.FIRST, (call, out) -> expire(call, out, Unit.EX), DENY_OOM, FAST)
+                .write("hpexpire", -6, Keys.FIRST, (call, out) -> expire(call, out, Unit.PX), DENY_OOM, FAST)
+                .write("hexpireat", -6, Keys.FIRST, (call, out) -> expire(call, out, Unit.EXAT), DENY_OOM, FAST)
+                .write("hpexpireat", -6, Keys.FIRST, (call, out) -> expire(call, out, Unit.PXAT), DENY_OOM, FAST)
+                .write("hpersist", -5, Keys.FIRST, FieldExpiryCommands::hpersist, FAST)
+                .read("httl", -5, Keys.FIRST, (call, out) -> time(call, out, Unit.EX), FAST)
+                .read("hpttl", -5, Keys.FIRST, (call, out) -> time(call, out, Unit.PX), FAST)
+                .read("hexpiretime", -5, Keys.FIRST, (call, out) -> time(call, out, Unit.EXAT), FAST)
+                .read("hpexpiretime", -5, Keys.FIRST, (call, out) -> time(call, out, Unit.PXAT), FAST)
+                .write("hgetdel", -5, Keys.FIRST, FieldExpiryCommands::hgetdel, FAST, TAKES)
+                .write("hgetex", -5, Keys.FIRST, FieldExpiryCommands::hgetex, FAST)
+                .write("hsetex", -6, Keys.FIRST, FieldExpiryCommands::hsetex, DENY_OOM, FAST);
+    }
+
+    private static void expire(Call call, ReplyWriter out, Unit unit) {
+        Hash hash = hash(call);
+        Deadline deadline = unit.parse(call, 2);
+        String condition = call.shown(3).toUpperCase(Locale.ROOT);
+        int index = List.of("NX", "XX", "GT", "LT").contains(condition) ? 4 : 3;
+        int first = fields(call, index, 1, "ERR Parameter `numFields` should be greater than 0");
+        numbers(call, out, hash, first, (found, name) -> {
+            Deadline present = found.deadline(name);
+            boolean holds = switch (condition) {
+                case "NX" -> present == null;
+                case "XX" -> present != null;
+                case "GT" -> present != null && deadline.wallMillis() > present.wallMillis();
+                case "LT" -> present == null || deadline.wallMillis() < present.wallMillis();
+                default -> true;
+            };
+            return !holds ? UNCHANGED : found.setDeadline(name, deadline) ? CHANGED : DELETED;
+        });
+    }
+
+    private static void hpersist(Call call, ReplyWriter out) {
+        numbers(
+                call,
+                out,
+                hash(call),
+                fields(call, 2, 1, NOT_POSITIVE),
+                (hash, name) -> hash.deadline(name) != null && hash.setDeadline(name, null) ? CHANGED : NO_DEADLINE);
+    }
+
+    private static void time(Call call, ReplyWriter out, Unit unit) {
+        Times now = call.view().times(); // Not later than the time of the hash.
+        numbers(call, out, hash(call), fields(call, 2, 1, NOT_POSITIVE), (hash, name) -> {
+            Deadline deadline = hash.deadline(name);
+            return deadline == null ? NO_DEADLINE : unit.of(deadline, now);
+        });
+    }
+
+    /** Replies with a number for each field. The function gets those that exist. */
+    private static void numbers(
+            Call call, ReplyWriter out, @Nullable Hash hash, int first, ToLongBiFunction<Hash, byte[]> function) {
+        out.array(call.size() - first);
+        for (int i = first; i < call.size(); i++) {
+            byte[] name = call.bytes(i);
+            out.integer(hash == null || !hash.contains(name) ? MISSING : function.applyAsLong(hash, name));
+        }
+    }
+
+    private static void hgetdel(Call call, ReplyWriter out) {
+        values(call, out, hash(call), fields(call, 2, 1, NOT_POSITIVE), Hash::remove);
+    }
+
+    private static void hgetex(Call call, ReplyWriter out) {
+        Hash hash = hash(call);
+        Options options = Options.parse(call, false);
+        values(call, out, hash, options.first, (found, name) -> {
+            if (options.other || options.deadline != null) {
+                found.setDeadline(name, options.deadline);
+            }
+        });
+    }
+
+    /** Replies with the value of each field, and then changes that field if it exists. */
+    private static void values(
+            Call call, ReplyWriter out, @Nullable Hash hash, int first, BiConsumer<Hash, byte[]> change) {
+        out.array(call.size() - first);
+        for (int i = first; i < call.size(); i++) {
+            byte[] value = hash == null ? null : hash.get(call.bytes(i));
+            out.bulkOrNil(value);
+            if (hash != null && value != null) {
+                change.accept(hash, call.bytes(i));
+            }
+        }
+    }
+
+    private static void hsetex(Call call, ReplyWriter out) {
+        Options options = Options.parse(call, true);
+        Hash present = hash(call);
+        for (int i = options.first; options.condition > 0 && i < call.size(); i += 2) {
+            if (call.is(options.condition, "FXX") != (present != null && present.contains(call.bytes(i)))) {
+                out.integer(0);
+                return;
+            }
+        }
+        Hash hash = present != null ? present : hash(call, call.view().create(call.key(1), KeyType.HASH));
+        for (int i = options.first; i < call.size(); i += 2) {
+            if (options.other) {
+                hash.update(call.bytes(i), call.bytes(i + 1));
+            } else {
+                hash.put(call.bytes(i), call.bytes(i + 1));
+                hash.setDeadline(call.bytes(i), options.deadline);
+            }
+        }
+        out.integer(1);
+    }
+
+    /**
+     * Checks the word {@code FIELDS} at an index, and the count behind it. Returns the index of the first field.
+     *
+     * @param width the number of arguments for each field
+     */
+    private static int fields(Call call, int index, int width, String notPositive) {
+        if (index + 1 >= call.size() || !call.is(index, "FIELDS")) {
+            throw new CommandException(MISPLACED);
+        }
+        Long count = Numbers.parse(call.bytes(index + 1));
+        int rest = call.size() - index - 2;
+        if (count == null || count < 1) {
+            throw new CommandException(notPositive);
+        } else if (count != rest / width || rest % width != 0) {
+            throw new CommandException("ERR The `numfields` parameter must match the number of arguments");
+        }
+        return index + 2;
+    }
+
+    private static @Nullable Hash hash(Call call) {
+        Rows rows = call.rows(1, KeyType.HASH);
+        return rows == null ? null : hash(call, rows);
+    }
+
+    private static Hash hash(Call call, Rows rows) {
+        return new Hash(HashRows.of(rows, call.view().times()));
+    }
+}
