@@ -12,6 +12,7 @@ import java.util.List;
  * @param manifestChecksum the CRC32C of the edits
  * @param wallMicros the node's wall clock after the checkpoint was made, in microseconds since 1970
  * @param clusterMicros its cluster time at the same moment
+ * @param shards the shards of the cluster, with all that were split off before the checkpoint; empty without shards
  */
 public record BackupHold(
         String id,
@@ -21,7 +22,8 @@ public record BackupHold(
         long manifestChecksum,
         long wallMicros,
         long clusterMicros,
-        List<File> files) {
+        List<File> files,
+        List<Integer> shards) {
 
     /** The highest rate at which the files of a hold are sent, unless the request names another. */
     public static final long BYTES_PER_SECOND_DEFAULT = 32L << 20;
@@ -31,6 +33,7 @@ public record BackupHold(
 
     public BackupHold {
         files = List.copyOf(files);
+        shards = List.copyOf(shards);
     }
 
     /**
@@ -61,6 +64,9 @@ public record BackupHold(
             json.number("wallMicros", wallMicros);
             json.number("clusterMicros", clusterMicros);
             json.objects("files", files, File::write);
+            if (!shards.isEmpty()) {
+                json.objects("shards", shards, (shard, fields) -> fields.number("id", shard));
+            }
         });
     }
 
@@ -75,6 +81,7 @@ public record BackupHold(
                 json.number("manifestChecksum"),
                 json.number("wallMicros"),
                 json.number("clusterMicros"),
-                json.objects("files", File::read));
+                json.objects("files", File::read),
+                json.has("shards") ? json.objects("shards", shard -> (int) shard.number("id")) : List.of());
     }
 }

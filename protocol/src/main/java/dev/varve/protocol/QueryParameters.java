@@ -88,6 +88,8 @@ public final class QueryParameters {
     /** The highest rate for the files of a hold. */
     public static final String BYTES_PER_SECOND = "bytes_per_second";
 
+    public static final String RAISE = "raise";
+
     private static final QueryParameters NONE = new QueryParameters(List.of());
 
     private record Parameter(byte[] name, byte[] value) {}

@@ -8,6 +8,7 @@ import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.Slice;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.BackupHold;
+import dev.varve.protocol.BackupLog;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.DamageReport;
 import dev.varve.protocol.Finding;
@@ -21,11 +22,17 @@ import dev.varve.protocol.SlowRequests;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.server.resp.RedisSocket;
+import dev.varve.storage.Store;
+import dev.varve.storage.format.FrameCursor;
+import dev.varve.storage.format.RevisionFrame;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -56,7 +63,6 @@ class ShardRoutesTest {
     private static final int VALUE_BYTES = 10_000;
 
     private ShardedCluster cluster;
-    private String heldFile = "";
 
     /** The node that has only shard 3. */
     private String spare = "";
@@ -68,9 +74,7 @@ class ShardRoutesTest {
         ok("a", "PUT /put?key=app/a");
         assertThat(list("a").shards()).isEmpty();
         assertThat(ok("a", "GET /v1/cluster") + ok("a", "GET /metrics")).doesNotContain("sharded", "varve_shard");
-        BackupHold hold = BackupHold.parse(ok("a", "POST /v1/backup/holds"));
-        heldFile =
-                "/v1/backup/holds/" + hold.id() + "/" + hold.files().getFirst().name();
+        assertThat(ok("a", "POST /v1/backup/holds")).doesNotContain("shards");
         assertThat(refusal("POST /v1/shards/split?key=m").remedy()).contains("varve shards enable");
         assertThat(refusal("POST /v1/shards/enable").remedy()).contains("preview=true");
 
@@ -253,6 +257,27 @@ class ShardRoutesTest {
     }
 
     @Test
+    void aBackupHasAHoldOfEachGroupAndRenewsIt() {
+        List<String> holds = new ArrayList<>();
+        for (int backup = 0; backup < 3; backup++) {
+            for (int shard : List.of(0, 3)) {
+                BackupHold hold = BackupHold.parse(ok(spare, "POST /v1/backup/holds?shard=" + shard));
+                assertThat(hold.shards()).containsExactly(1, 2, 3);
+                holds.add("/v1/backup/holds/" + hold.id());
+            }
+        }
+        assertThat(call(spare, "POST /v1/backup/holds?shard=1", null, "").text())
+                .contains("not-leader", "no replica of shard 1");
+        assertThat(refusal("POST /v1/backup/holds?shard=-1").message()).contains("shard");
+
+        for (String hold : holds) {
+            ok(spare, "PUT " + hold);
+            ok(spare, "DELETE " + hold);
+            assertThat(answer(spare, "PUT " + hold, "").status()).isEqualTo(410);
+        }
+    }
+
+    @Test
     void aPreparedRowWithoutAnOutcomeIsFoundThroughAnyNode() {
         byte[] key = "app/locked".getBytes(StandardCharsets.UTF_8);
         AttemptId attempt = new AttemptId(3, Long.MAX_VALUE, 1); // Its home never reaches that term.
@@ -308,13 +333,39 @@ class ShardRoutesTest {
     }
 
     @Test
-    void backupsAreRefusedAndTheDoctorDoesNotAskForOne() {
-        for (String line : List.of(
-                "POST /v1/backup/holds",
-                "POST /v1/backup/holds?stale=true",
-                "GET /v1/backup/log?from=0",
-                "GET " + heldFile)) {
-            assertThat(refusal(line).message()).as(line).contains("has shards", "Earlier backups stay restorable");
+    void theLeaderOfAGroupRaisesItBeforeItSendsTheLog() {
+        for (int shard : List.of(0, 2)) {
+            ShardedCluster.until("the log has a raise", () -> {
+                String leader = cluster.leader(shard);
+                Store store = Objects.requireNonNull(cluster.host(leader).replica(shard))
+                        .store();
+                long before = store.revision();
+                String line = "GET /v1/backup/log?raise=true&shard=" + shard + "&from="
+                        + store.state().appliedIndex();
+                Answer answer = call(leader, line, null, "");
+                return answer.status() == 200 && hasRaiseAbove(answer.body(), before);
+            });
+        }
+    }
+
+    private static boolean hasRaiseAbove(byte[] log, long revision) {
+        try {
+            BackupLog.Entry entry = new BackupLog.Reader(new ByteArrayInputStream(log)).next();
+            FrameCursor frames = FrameCursor.plain(entry == null ? ByteBuffer.allocate(0) : entry.frames());
+            return frames.next()
+                    && frames.isRaise()
+                    && RevisionFrame.leastRevision(frames) > revision
+                    && RevisionFrame.settledLimit(frames) > revision;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    @Test
+    void backupsThatNameNoGroupAreRefusedAndTheDoctorAsksForOne() {
+        for (String line :
+                List.of("POST /v1/backup/holds", "POST /v1/backup/holds?stale=true", "GET /v1/backup/log?from=0")) {
+            assertThat(refusal(line).message()).as(line).contains("has shards", "of the server's version");
         }
         assertThat(answer("a", "PUT /v1/backup/status", "{\"backup\":\"2020-01-01T00:00:00Z\"}")
                         .status())
@@ -322,10 +373,7 @@ class ShardRoutesTest {
 
         assertThat(FindingsReport.parse(ok("a", "GET /v1/admin/findings")).findings())
                 .filteredOn(finding -> finding.id().contains("backup"))
-                .singleElement()
                 .extracting(Finding::remedy)
-                .asString()
-                .contains("varve export", "varve backup drop")
-                .doesNotContain("backup create");
+                .anyMatch(remedy -> remedy.contains("varve backup create"));
     }
 }

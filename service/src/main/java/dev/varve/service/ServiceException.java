@@ -83,7 +83,7 @@ public final class ServiceException extends RuntimeException {
         /** A hold has no file of this name. */
         FILE_NOT_HELD,
 
-        /** A cluster with shards cannot be backed up. */
+        /** A request of a backup names no group, but the cluster has shards. */
         SHARDED,
         /** What is read is damaged, here and on the replicas that answered. */
         CORRUPTION,

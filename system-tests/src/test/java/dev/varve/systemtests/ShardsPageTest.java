@@ -118,7 +118,7 @@ class ShardsPageTest {
     private void refuse(String line) {
         Run run = run(line);
         assertThat(run.exitCode).as("%s: %s", line, run).isEqualTo(1);
-        assertThat(run.err).as(line).contains("shards", "varve export");
+        assertThat(run.err).as(line).contains("shards", "--url");
     }
 
     @Test
@@ -146,7 +146,7 @@ class ShardsPageTest {
     }
 
     @Test
-    void aRunningClusterGetsShardsAndItsLastBackupStaysRestorable() throws Exception {
+    void aRunningClusterGetsShardsAndItsBackupsGoOn() throws Exception {
         start("dev-cluster --nodes 4");
         KEYS.forEach(key -> succeed("put " + key + " " + key.repeat(200)));
 
@@ -159,11 +159,15 @@ class ShardsPageTest {
         assertThat(succeed("shards list")).contains("below 'm'", "kept together: 'bull:'");
         assertThat(succeed("cluster status")).contains("3 shards");
         assertThat(succeed("status")).contains("3 in the cluster");
-        refuse("backup create " + path("backup"));
-        refuse("backup run " + path("backup"));
+        assertThat(succeed("backup list " + path("backup"))).contains("2 backups", "3 shards");
+        assertThat(succeed("backup verify " + path("backup"))).contains("Nothing is damaged");
+        String before = succeed("backup list -o raw " + path("backup"))
+                .lines()
+                .findFirst()
+                .orElseThrow();
         stop();
 
-        succeed("restore " + path("backup") + " --data " + path("restored"));
+        succeed("restore " + path("backup") + " --to " + before + " --data " + path("restored"));
         try (Store restored = Store.open(Path.of(path("restored")), StoreOptions.defaults())) {
             KEYS.forEach(
                     key -> assertThat(restored.get(key.getBytes(UTF_8))).as(key).isNotNull());

@@ -168,6 +168,14 @@ public final class Catalog {
         return damage;
     }
 
+    /** The stored size of the pieces of all periods. */
+    public long pieceBytes() {
+        return periods.stream()
+                .flatMap(period -> period.groups().stream())
+                .mapToLong(PieceGroup::sizeBytes)
+                .sum();
+    }
+
     /** Lists the pieces of a period that have entries after an index. Reads no piece. */
     public PieceStream pieces(Period period, long afterIndex) {
         return new PieceStream(repository.objects(), period, afterIndex);

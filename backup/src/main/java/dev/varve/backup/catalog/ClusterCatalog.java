@@ -3,6 +3,7 @@ package dev.varve.backup.catalog;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.ShardFolder;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.repository.OpenRepository;
@@ -19,6 +20,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,6 +37,7 @@ public final class ClusterCatalog {
     /** For each shard, the names of its backups, links and timelines. They prove that it had begun by then. */
     private final Map<Integer, List<BackupName>> traces;
 
+    private final Map<BackupName, DamagedObjectException> incomplete = new TreeMap<>();
     private final List<ClusterStart> starts = new ArrayList<>();
     private final List<ClusterPeriod> periods = new ArrayList<>();
 
@@ -95,6 +98,10 @@ public final class ClusterCatalog {
                 groups.put(shard, catalog.overlapping());
                 List<BackupName> names = new ArrayList<>(catalog.lineage().names());
                 Timeline.list(objects.objects()).forEach(timeline -> names.add(timeline.name()));
+                for (String object : ShardFolder.objects(shard, without)) {
+                    Stream.ofNullable(BackupName.parse(object.replaceFirst(BackupName.FOLDER + "/", "")))
+                            .forEach(names::add);
+                }
                 traces.put(shard, names);
             }
             unread.addAll(repository.shards()); // One of these logs may have passed a split meanwhile.
@@ -119,12 +126,22 @@ public final class ClusterCatalog {
             if (first != null) {
                 tracks.put(shard, Track.of(catalog, first, tracks.get(first.parent())));
             } else if (named != null) {
+                incomplete.put(
+                        backup.name(),
+                        DamagedObjectException.missing(named.object()).in(shard));
                 return null;
             } else {
                 last = Math.min(last, beforeBeginOf(shard, backup));
             }
         }
         for (Track track : tracks.values()) {
+            if (track.settledRevision() < backup.clusterRevision()) {
+                long next = track.period().lastIndex() + 1;
+                String gap = PieceName.folder(track.first().name()) + "/*/" + next + "-" + next + "-*";
+                incomplete.put(
+                        backup.name(), DamagedObjectException.missing(gap).in(track.shard()));
+                return null;
+            }
             last = Math.min(last, track.settledRevision());
         }
         return last < backup.clusterRevision() ? null : new ClusterStart(backup, last, List.copyOf(tracks.values()));
@@ -189,6 +206,11 @@ public final class ClusterCatalog {
     /** The catalogs of the root and of all shards, by ascending ids. */
     public List<Catalog> groups() {
         return List.copyOf(groups.values());
+    }
+
+    /** The backups that lack the description of a shard or a part of a log, each with the first such object. */
+    public Map<BackupName, DamagedObjectException> incomplete() {
+        return Collections.unmodifiableMap(incomplete);
     }
 
     /** The backups that can be restored, oldest first. */

@@ -134,7 +134,11 @@ public final class Lineage {
 
     /** Returns the newest backup of the followed incarnation whose description can be read, or null. */
     public @Nullable Backup newestBackup(OpenRepository repository) throws IOException {
-        OptionalLong followed = followed();
+        return newestBackup(repository, followed());
+    }
+
+    /** Like the other method, for a shard. The root says which incarnation is followed. */
+    public @Nullable Backup newestBackup(OpenRepository repository, OptionalLong followed) throws IOException {
         List<BackupName> names = stored.descendingKeySet().stream()
                 .filter(name -> followed.equals(OptionalLong.of(name.incarnation())))
                 .toList();

@@ -5,6 +5,7 @@ import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.RevisionFrame;
+import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.UnsupportedVersionException;
 import dev.varve.storage.log.LogEntry;
 import java.io.IOException;
@@ -15,6 +16,8 @@ import java.nio.ByteOrder;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 
 /**
  * Consecutive entries of the log, as one object of the archive.
@@ -89,6 +92,35 @@ public record Piece(PieceName name, EntryMark previous, Instant since, long offs
             }
         }
         return level;
+    }
+
+    /** Returns the revision after the last entry that has a write, and not just a raise; 0 if there is none. */
+    public long writtenRevision() throws IOException {
+        for (LogEntry entry : entries.reversed()) {
+            FrameCursor first = FrameCursor.trusted(entry.payload());
+            if (first.next() && !first.isRaise() && entry.lastRevision() >= entry.firstRevision()) {
+                return entry.lastRevision();
+            }
+        }
+        return 0;
+    }
+
+    /** Returns the link of each shard that these entries split off, by its id. */
+    public Map<Integer, Description> links(int parent) throws IOException {
+        Map<Integer, Description> links = new TreeMap<>();
+        for (LogEntry entry : name.level() < ClusterLevel.SHARDS ? List.<LogEntry>of() : entries) {
+            long revision = entry.firstRevision() - 1;
+            FrameCursor frames = FrameCursor.trusted(entry.payload());
+            while (frames.next()) {
+                revision = frames.revisionAfter(revision);
+                if (frames.kind() == FrameKind.SPLIT) {
+                    links.put(
+                            SplitMark.decode(frames.value()).child(),
+                            Description.link(parent, name.timeline().incarnation(), EntryMark.of(entry), revision));
+                }
+            }
+        }
+        return links;
     }
 
     public void writeTo(OutputStream out) throws IOException {

@@ -29,6 +29,37 @@ public interface BackupSource extends Closeable {
         throw new BackupException(address() + " has no log to archive. Use a running server.");
     }
 
+    /**
+     * Like {@link #hold()}, for a shard, or for the root with 0.
+     *
+     * @throws UnavailableException also if the node has no replica of the shard
+     */
+    default Hold hold(int shard) throws IOException {
+        requireRoot(shard);
+        return hold();
+    }
+
+    /**
+     * Like {@link #log(long)}, for a shard, or for the root with 0.
+     *
+     * @param raise true to lift the revision of the group to the present cluster time first
+     */
+    default LogAnswer log(int shard, long afterIndex, boolean raise) throws IOException {
+        requireRoot(shard);
+        return log(afterIndex);
+    }
+
+    private void requireRoot(int shard) throws UnavailableException {
+        if (shard != 0) {
+            throw new UnavailableException(UnavailableException.Reason.NO_REPLICA, address() + " has no shards.", null);
+        }
+    }
+
+    /** Returns the nodes that this one knows as members of its cluster. They are closed with this one. */
+    default List<BackupSource> members() throws IOException {
+        return List.of();
+    }
+
     /** Tells the node how far backups have come, for its metrics. */
     default void report(BackupStatus status) throws IOException {}
 

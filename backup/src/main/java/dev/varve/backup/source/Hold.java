@@ -21,6 +21,14 @@ public interface Hold extends Closeable {
     /** The node's cluster time at {@link #wallMicros}. */
     long clusterMicros();
 
+    /** The shards of the cluster, with all that were split off before the checkpoint; empty without shards. */
+    default List<Integer> shards() {
+        return List.of();
+    }
+
+    /** Keeps an unused hold from ending. Any thread may call this. */
+    default void renew() throws IOException {}
+
     /**
      * Opens a file at an offset. The stream may end or fail before the end of the file. The caller then continues with
      * another call.

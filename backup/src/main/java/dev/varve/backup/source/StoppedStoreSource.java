@@ -33,8 +33,8 @@ public final class StoppedStoreSource implements BackupSource {
 
     private static final StoreOptions OPTIONS = StoreOptions.defaults().withCacheBytes(4 << 20);
 
-    private static final String SHARDED = "it belongs to a cluster with shards, and has only a part of the keys. This"
-            + " version cannot back up shards. Start the cluster, and copy its keys with 'varve export'";
+    private static final String SHARDED = "it belongs to a cluster with shards, and has only a part of the keys. Start"
+            + " the cluster, and back it up with --url";
 
     private final Environment environment;
     private final Path directory;

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param time when it was written, by the wall clock
  * @param incarnation incarnation of the store
- * @param revision revision of its write; the changes of a batch share one
+ * @param revision commit revision of its write; the changes of a batch share one
  * @param key the key, or the start of a range
  * @param end the exclusive end of a range; empty if there is none
  * @param valueBytes the size of the value of a put
@@ -34,6 +34,12 @@ public record ArchivedChange(
         DELETE,
         EXPIRE,
         DELETE_RANGE
+    }
+
+    ArchivedChange at(long other) {
+        return other == revision
+                ? this
+                : new ArchivedChange(time, incarnation, other, kind, key, end, valueBytes, head);
     }
 
     /** True if the change affects a key of a range. */

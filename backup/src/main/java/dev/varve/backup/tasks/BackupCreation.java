@@ -3,8 +3,10 @@ package dev.varve.backup.tasks;
 import dev.varve.backup.catalog.Lineage;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupFile;
+import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.Description;
+import dev.varve.backup.format.ShardFolder;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.OpenRepository;
@@ -18,14 +20,20 @@ import java.io.InputStream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Makes one backup: takes a hold, copies the files that the repository lacks, and writes the description. An
- * interrupted backup leaves its files, so that the next one continues. Not thread-safe.
+ * interrupted backup leaves its files, so that the next one continues. With shards it does that for all groups, and
+ * stores their logs up to a common revision. Not thread-safe.
  */
 public final class BackupCreation {
 
@@ -43,20 +51,25 @@ public final class BackupCreation {
      */
     public record Result(OpenRepository repository, Backup backup, int copiedFiles, long copiedBytes) {}
 
-    /** Receives each checkpoint that is about to be copied, once the repository exists. */
+    /** Receives the checkpoints that are about to be copied by their groups, once the repository exists. */
     @FunctionalInterface
     interface HoldListener {
-        void held(Backup backup) throws IOException;
+        void held(Map<Integer, Backup> backups) throws IOException;
     }
 
     private final Destination destination;
-    private final List<BackupSource> sources;
+    private final Nodes nodes;
     private final Path workDirectory;
     private final TaskContext context;
     private final HoldListener onHold;
 
     /** The damaged objects that this backup has copied again. */
     private final Set<String> repaired = new HashSet<>();
+
+    private final Map<Integer, HoldChoice> choices = new HashMap<>();
+
+    /** The group whose files were requested last. */
+    private int copying;
 
     private int copiedFiles;
     private long copiedBytes;
@@ -71,7 +84,7 @@ public final class BackupCreation {
             TaskContext context,
             HoldListener onHold) {
         this.destination = destination;
-        this.sources = List.copyOf(sources);
+        this.nodes = new Nodes(sources, context);
         this.workDirectory = workDirectory;
         this.context = context;
         this.onHold = onHold;
@@ -87,7 +100,7 @@ public final class BackupCreation {
     public static Result create(
             Destination destination, List<? extends BackupSource> sources, Path workDirectory, TaskContext context)
             throws IOException {
-        return create(destination, sources, workDirectory, context, backup -> {});
+        return create(destination, sources, workDirectory, context, backups -> {});
     }
 
     /** Also tells a listener of each hold, so that a timeline can begin at once. */
@@ -105,21 +118,27 @@ public final class BackupCreation {
         OpenRepository existing = destination.find();
         Lineage lineage = existing == null ? new Lineage(List.of()) : Lineage.read(existing);
         Backup newest = existing == null ? null : lineage.newestBackup(existing);
-        HoldChoice choice = new HoldChoice(sources, newest, context);
+        if (newest != null && newest.cut() != null) {
+            nodes.expectShards();
+            var _ = nodes.discover();
+        }
+        HoldChoice choice = new HoldChoice(nodes, 0, newest, context);
+        choices.put(0, choice);
         try (Downloads downloads = new Downloads(context, workDirectory)) {
             long leastLackingBytes = Long.MAX_VALUE;
             for (int fruitless = 1; ; fruitless++) {
                 Hold hold = choice.take();
-                String address = choice.address();
+                ClusterHold holds = new ClusterHold(new ClusterHold.Part(0, hold, choice.address()), context);
                 int copiedBefore = copiedFiles;
+                copying = 0;
                 try {
-                    Description description = Description.of(
-                            hold.state(), hold.files(), address, hold.wallMicros(), hold.clusterMicros());
-                    check(lineage, newest, description.backup());
+                    check(lineage, newest, holds.part(0).describe().backup());
+                    OpenRepository found = existing;
+                    holds.takeShards(shard -> take(shard, partOf(found, newest, shard)));
                     existing = existing == null ? destination.findOrCreate(context) : existing;
-                    return copy(existing, hold, description, newest, downloads);
+                    return copy(existing, holds, newest, downloads);
                 } catch (UnavailableException e) {
-                    choice.giveUp(e);
+                    Objects.requireNonNull(choices.get(copying)).giveUp(e);
                 } catch (HoldEndedException e) {
                     // Copied files are no progress if the store replaces them before the next hold.
                     boolean copied = copiedFiles > copiedBefore;
@@ -129,7 +148,7 @@ public final class BackupCreation {
                     }
                     if (fruitless >= HOLDS_MAX) {
                         throw new HoldEndedException(TaskContext.sentence(e) + " That happened to " + HOLDS_MAX
-                                + " holds in a row. " + address
+                                + " holds in a row. " + holds.part(copying).address()
                                 + (copied
                                         ? " replaces its files faster than they are copied. Free some space on its"
                                                 + " disk, or raise --bytes-per-second."
@@ -139,7 +158,7 @@ public final class BackupCreation {
                     context.progress().note(TaskContext.sentence(e) + " The backup continues with a new hold.");
                 } finally {
                     context.progress().end();
-                    context.release("the hold on " + address, hold);
+                    holds.close();
                 }
             }
         }
@@ -156,45 +175,147 @@ public final class BackupCreation {
         }
     }
 
-    /** @param newest the backup that was the newest one when this one began */
-    private Result copy(
-            OpenRepository repository, Hold hold, Description description, @Nullable Backup newest, Downloads downloads)
+    /** Takes the hold of a shard. One that has just been split off may need a moment. */
+    private ClusterHold.Part take(int shard, @Nullable Backup newest) throws IOException {
+        Duration since = context.elapsed();
+        nodes.expectShards();
+        while (true) {
+            HoldChoice choice = choices.get(shard);
+            if (choice == null) {
+                var _ = nodes.discover();
+                choice = new HoldChoice(nodes, shard, newest, context);
+                choices.put(shard, choice);
+            }
+            try {
+                Hold hold = choice.take();
+                return new ClusterHold.Part(shard, hold, choice.address());
+            } catch (UnavailableException e) {
+                choices.remove(shard);
+                if (context.hasPassed(Downloads.PATIENCE, since)) {
+                    throw new IOException(
+                            TaskContext.sentence(e) + " No backup was made. 'varve shards list' shows its replicas.",
+                            e);
+                }
+                context.pause().sleep(Downloads.RETRY);
+            }
+        }
+    }
+
+    /** Returns the backup of a group that belongs to one of the root; null if there is none. */
+    private static @Nullable Backup partOf(@Nullable OpenRepository repository, @Nullable Backup root, int shard)
             throws IOException {
-        Backup backup = description.backup();
-        onHold.held(backup);
+        BackupName name = root == null ? null : root.shards().get(shard);
+        if (shard == 0 || repository == null || name == null) {
+            return shard == 0 ? root : null;
+        }
+        try {
+            return repository.shard(shard).description(name).backup();
+        } catch (DamagedObjectException e) {
+            return null;
+        }
+    }
+
+    /** The files of a group that the repository lacks, and the objects of that group that are known to be damaged. */
+    private record Lacking(List<BackupFile> files, Set<String> damaged) {}
+
+    /** @param newest the backup that was the newest one when this one began */
+    private Result copy(OpenRepository repository, ClusterHold holds, @Nullable Backup newest, Downloads downloads)
+            throws IOException {
+        NavigableMap<Integer, Description> descriptions = holds.describe();
+        Map<Integer, Backup> backups = new TreeMap<>();
+        descriptions.forEach((shard, description) -> backups.put(shard, description.backup()));
+        Backup backup = descriptions.firstEntry().getValue().backup();
+        onHold.held(backups);
         try (RepositoryLock lock = RepositoryLock.forBackup(repository.objects(), context)) {
-            Set<String> damaged = DamageRecord.read(repository.objects());
-            damaged.removeAll(repaired);
-            List<BackupFile> missing = missing(repository, description, newest, damaged);
-            lackingBytes = missing.stream().mapToLong(BackupFile::sizeBytes).sum();
+            if (backups.size() > 1) {
+                storeLogs(repository, backups, backup.clusterMicros());
+            }
+            Map<Integer, Lacking> lacking = new TreeMap<>();
+            for (Map.Entry<Integer, Description> each : descriptions.entrySet()) {
+                int shard = each.getKey();
+                OpenRepository group = repository.shard(shard);
+                Set<String> damaged = DamageRecord.read(group.objects());
+                damaged.removeAll(ShardFolder.objects(shard, repaired));
+                lacking.put(
+                        shard,
+                        new Lacking(
+                                missing(group, each.getValue(), partOf(repository, newest, shard), damaged), damaged));
+            }
+            lackingBytes = lacking.values().stream()
+                    .flatMap(each -> each.files().stream())
+                    .mapToLong(BackupFile::sizeBytes)
+                    .sum();
             context.progress().begin("Copying", lackingBytes, ProgressListener.Unit.BYTES);
-            for (BackupFile file : missing) {
-                downloads.fetch(hold, file, backup.address(), lock);
-                repository.write(file.object(), out -> downloads.writeTo(file, out));
-                copiedFiles++;
-                copiedBytes += file.sizeBytes();
-                lackingBytes -= file.sizeBytes();
-                if (damaged.contains(file.object())) {
-                    noteRepair(repository, file.object());
+            for (Map.Entry<Integer, Lacking> each : lacking.entrySet()) {
+                copying = each.getKey();
+                copy(repository.shard(copying), holds.part(copying), each.getValue(), downloads, lock);
+                if (backups.size() > 1) {
+                    holds.release(copying);
                 }
             }
-            requireFiles(repository, description, lock);
-            repository.objects().sync(BackupFile.FOLDER);
-            accept(repository, backup);
-            lock.keep();
-            repository.write(backup.name().object(), out -> {
-                lock.keep(); // Again, because the write has first read the marker, which may have taken long.
-                description.writeTo(out);
-            });
+            // The description of the root comes last, and completes the backup.
+            for (Map.Entry<Integer, Description> each :
+                    descriptions.descendingMap().entrySet()) {
+                describe(repository.shard(each.getKey()), each.getValue(), lock);
+            }
             repository.requireExists();
         }
         return new Result(repository, backup, copiedFiles, copiedBytes);
     }
 
+    /**
+     * The checkpoints of the groups are of different moments. So the backup also needs each log up to a common one.
+     *
+     * @param revision no checkpoint is later
+     */
+    private void storeLogs(OpenRepository repository, Map<Integer, Backup> backups, long revision) throws IOException {
+        context.progress().begin("Storing the logs of the shards", -1, ProgressListener.Unit.ITEMS);
+        ClusterArchiver logs = new ClusterArchiver(
+                repository,
+                destination,
+                nodes,
+                new TaskContext(context.environment(), context.pause(), ProgressListener.NONE));
+        logs.begin(backups, false);
+        if (!logs.settle(revision)) {
+            copying = 0;
+            throw new HoldEndedException("A leader no longer has the entries that follow the files of its shard.");
+        }
+        context.progress().end();
+    }
+
+    private void copy(
+            OpenRepository group, ClusterHold.Part part, Lacking lacking, Downloads downloads, RepositoryLock lock)
+            throws IOException {
+        for (BackupFile file : lacking.files()) {
+            downloads.fetch(part.hold(), file, part.address(), lock);
+            group.write(file.object(), out -> downloads.writeTo(file, out));
+            copiedFiles++;
+            copiedBytes += file.sizeBytes();
+            lackingBytes -= file.sizeBytes();
+            if (lacking.damaged().contains(file.object())) {
+                noteRepair(group, file.object());
+            }
+        }
+    }
+
+    private void describe(OpenRepository group, Description description, RepositoryLock lock) throws IOException {
+        requireFiles(group, description, lock);
+        group.objects().sync(BackupFile.FOLDER);
+        if (group.shard() == 0) {
+            accept(group, description.backup());
+        }
+        lock.keep();
+        group.write(description.backup().name().object(), out -> {
+            lock.keep(); // Again, because the write has first read the marker, which may have taken long.
+            description.writeTo(out);
+        });
+    }
+
     /** A mark that stays only makes prunes keep more, so it does not fail the backup. */
     private void noteRepair(OpenRepository repository, String object) {
-        repaired.add(object);
-        context.progress().note("Copied the damaged or missing object " + object + " again.");
+        String path = ShardFolder.path(repository.shard(), object);
+        repaired.add(path);
+        context.progress().note("Copied the damaged or missing object " + path + " again.");
         try {
             DamageRecord.remove(repository.objects(), List.of(object));
         } catch (IOException e) {
@@ -264,7 +385,7 @@ public final class BackupCreation {
             if (!listed.contains(file) && !canOpen(repository, file)) {
                 lock.keep(); // If the lock is lost, a prune has deleted the object, and that is the cause to name.
                 repository.requireExists();
-                throw new IOException("The object " + file.object()
+                throw new IOException("The object " + ShardFolder.path(repository.shard(), file.object())
                         + " was deleted during the backup. Check that no lifecycle rule or cleanup job deletes objects"
                         + " of the repository, and repeat the backup.");
             }

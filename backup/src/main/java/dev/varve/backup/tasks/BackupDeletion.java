@@ -1,7 +1,7 @@
 package dev.varve.backup.tasks;
 
-import dev.varve.backup.catalog.Catalog;
-import dev.varve.backup.catalog.Period;
+import dev.varve.backup.catalog.ClusterCatalog;
+import dev.varve.backup.catalog.Moments;
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.repository.OpenRepository;
@@ -20,15 +20,15 @@ public final class BackupDeletion {
      *
      * @throws BackupException if there is no such backup, or if no other one can be restored
      */
-    public static List<Period> preview(OpenRepository repository, BackupName name) throws IOException {
+    public static List<Moments> preview(OpenRepository repository, BackupName name) throws IOException {
         if (!repository.backupNames().contains(name)) {
             throw new BackupException(
                     "The repository has no backup " + name + ". 'varve backup list' shows its backups.");
         }
-        Set<String> without = new HashSet<>(DamageRecord.read(repository.objects()));
+        Set<String> without = new HashSet<>(DamageRecord.readAll(repository));
         DamageRecord.spoiled(repository, without).forEach(spoiled -> without.add(spoiled.object()));
         without.add(name.object());
-        List<Period> periods = Catalog.read(repository, without).periods();
+        List<Moments> periods = ClusterCatalog.read(repository, without).periods();
         if (periods.isEmpty()) {
             throw new BackupException("No other backup can be restored, so " + name
                     + " was not deleted. Run 'varve backup create' first.");
@@ -37,10 +37,10 @@ public final class BackupDeletion {
     }
 
     /** Deletes a backup, and returns the periods that remain. Waits for a prune, which may rely on this backup. */
-    public static List<Period> delete(OpenRepository repository, BackupName name, TaskContext context)
+    public static List<Moments> delete(OpenRepository repository, BackupName name, TaskContext context)
             throws IOException {
         try (RepositoryLock lock = RepositoryLock.forBackup(repository.objects(), context)) {
-            List<Period> periods = preview(repository, name);
+            List<Moments> periods = preview(repository, name);
             lock.keep();
             repository.objects().delete(name.object());
             DamageRecord.remove(repository.objects(), List.of(name.object()));

@@ -1,8 +1,8 @@
 package dev.varve.backup.tasks;
 
-import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.ClusterCatalog;
 import dev.varve.backup.catalog.Lineage;
-import dev.varve.backup.catalog.Period;
+import dev.varve.backup.catalog.Moments;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.format.BackupName;
@@ -22,8 +22,8 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -68,13 +68,13 @@ public final class BackupRun {
     /**
      * What the last reading of the catalog showed.
      *
-     * @param anchored the timeline that was being archived, if a backup lies on it
-     * @param growing true if no damage separates the newest period from the end of that timeline
+     * @param anchored the timeline of each group that was being archived, if a backup lies on them
+     * @param growing true if no damage separates the newest period from the end of these timelines
      * @param backups the names of all backups; null if the repository is gone
      */
     private record Survey(
             BackupStatus status,
-            @Nullable BackupName anchored,
+            @Nullable Map<Integer, BackupName> anchored,
             boolean growing,
             @Nullable List<BackupName> backups) {
 
@@ -120,7 +120,7 @@ public final class BackupRun {
     private @Nullable PieceName expectedPiece;
     private @Nullable PieceName missingPiece;
 
-    private record Opened(OpenRepository repository, LogArchiver archiver) {}
+    private record Opened(OpenRepository repository, ClusterArchiver archiver) {}
 
     public BackupRun(
             Destination destination,
@@ -169,7 +169,7 @@ public final class BackupRun {
         archiveLoop.join();
         open();
         Opened open = opened;
-        LogArchiver.Position end = open == null ? null : open.archiver().catchUp();
+        Instant end = open == null ? null : open.archiver().catchUp();
         if (open != null) {
             open.repository().requireExists();
         }
@@ -179,33 +179,38 @@ public final class BackupRun {
         if (end == null || !isAnchored()) {
             throw new BackupException("The log archive does not continue a complete backup.");
         }
-        return end.until();
+        return end;
     }
 
     private synchronized void open() throws IOException {
         OpenRepository repository = opened == null ? destination.find() : null;
         if (repository != null) {
-            opened = new Opened(repository, new LogArchiver(repository, destination, sources, context));
+            opened = resume(repository);
         }
+    }
+
+    private Opened resume(OpenRepository repository) throws IOException {
+        return new Opened(
+                repository, ClusterArchiver.resume(repository, destination, new Nodes(sources, context), context));
     }
 
     /** True once a node has accepted the command, and the repository has accepted the node. */
     private boolean isAccepted() {
         Opened open = opened;
-        return held || (open != null && open.archiver().hasContinued());
+        return held || (open != null && open.archiver().root().hasContinued());
     }
 
-    /** Archives one answer of the leader, and returns the time until the next one. */
+    /** Archives one answer of each leader, and returns the time until the next one. */
     public Duration archive() throws IOException {
         if (opened == null) {
             archiving.attempt(this::open, () -> !isAccepted());
         }
         Opened open = opened;
-        AtomicBoolean more = new AtomicBoolean();
-        if (open != null && open.archiver().position() != null) {
-            archiving.attempt(() -> more.set(open.archiver().step()), () -> !isAccepted());
+        if (open == null || !open.archiver().hasTimeline()) {
+            return schedule.interval();
         }
-        return more.get() ? Duration.ZERO : schedule.interval();
+        archiving.attempt(() -> open.archiver().step(schedule.interval()), () -> !isAccepted());
+        return open.archiver().isBehind() ? Duration.ZERO : schedule.interval();
     }
 
     /** Reports the status to the nodes, and returns the time until the next report. */
@@ -248,8 +253,8 @@ public final class BackupRun {
         Lineage lineage = Lineage.read(open.repository());
         Survey last = survey;
         PieceName expected = expectedPiece;
-        PieceName newest = open.archiver().lastPiece();
-        if (open.archiver().isReplaced(lineage)
+        PieceName newest = open.archiver().root().lastPiece();
+        if (open.archiver().root().isReplaced(lineage)
                 || (Survey.GONE.equals(last) && !open.repository().exists())) {
             startOver();
         } else if (last != null && !lineage.names().equals(last.backups())) {
@@ -272,7 +277,7 @@ public final class BackupRun {
     /** Continues as a new run would. */
     private synchronized void startOver() throws IOException {
         OpenRepository repository = OpenRepository.open(destination.repository(), destination.cipher());
-        Opened next = new Opened(repository, new LogArchiver(repository, destination, sources, context));
+        Opened next = resume(repository);
         held = false;
         survey = null;
         opened = next;
@@ -281,18 +286,19 @@ public final class BackupRun {
     /** Extends the surveyed status by what was archived since. Entries that no backup precedes restore nothing. */
     private BackupStatus status(Survey last) {
         BackupStatus status = last.status();
-        LogArchiver.Position position = position();
-        if (position == null || !position.timeline().equals(last.anchored())) {
+        Opened open = opened;
+        Instant until = open == null ? null : open.archiver().until();
+        if (until == null || !isAnchored(last)) {
             return status;
         }
         List<BackupStatus.Span> periods = new ArrayList<>(status.periods());
         if (last.growing()) {
             BackupStatus.Span newest = periods.removeLast();
-            periods.add(new BackupStatus.Span(newest.from(), Times.later(newest.to(), position.until())));
+            periods.add(new BackupStatus.Span(newest.from(), Times.later(newest.to(), until)));
         }
         return new BackupStatus(
                 status.backup(),
-                position.until(),
+                until,
                 status.verified(),
                 periods,
                 status.backups(),
@@ -302,7 +308,7 @@ public final class BackupRun {
 
     private LogArchiver.@Nullable Position position() {
         Opened open = opened;
-        return open == null ? null : open.archiver().position();
+        return open == null ? null : open.archiver().root().position();
     }
 
     /** Makes a backup and prunes, if they are due. */
@@ -356,7 +362,8 @@ public final class BackupRun {
         Repository objects = open.repository().objects();
         return !Objects.equals(Verification.lastTime(objects), last.status().verified())
                 || !Objects.equals(Drill.last(open.repository()), last.status().drill())
-                || DamageRecord.read(objects).size() != last.status().damagedObjects();
+                || DamageRecord.readAll(open.repository()).size()
+                        != last.status().damagedObjects();
     }
 
     private @Nullable Duration firstBackupDue() {
@@ -389,19 +396,19 @@ public final class BackupRun {
                         backup.name(),
                         backup.address(),
                         result.copiedFiles(),
-                        backup.fileCount(),
+                        backup.clusterFileCount(),
                         result.copiedBytes(),
-                        backup.sizeBytes()));
+                        backup.clusterSizeBytes()));
         survey();
     }
 
-    private void held(Backup backup) throws IOException {
+    private void held(Map<Integer, Backup> backups) throws IOException {
         open();
         Opened open = opened;
         if (open == null || !open.repository().exists()) {
             startOver();
         }
-        Objects.requireNonNull(opened).archiver().begin(backup);
+        Objects.requireNonNull(opened).archiver().begin(backups, isAnchored());
         held = true;
         // A single server keeps its log only once it is asked for it. A busy one would drop it within an interval.
         archiveLoop.wake();
@@ -432,43 +439,33 @@ public final class BackupRun {
             return;
         }
         surveyDue = true;
-        LogArchiver.Position position = open.archiver().position();
-        Catalog catalog = Catalog.read(open.repository());
-        Restorable restorable =
-                Restorable.of(catalog, DamageRecord.read(open.repository().objects()));
+        Map<Integer, LogArchiver.Position> positions = open.archiver().positions();
+        ClusterCatalog catalog = ClusterCatalog.read(open.repository());
+        Restorable restorable = Restorable.of(catalog, DamageRecord.readAll(open.repository()));
         BackupStatus status = StatusReport.of(catalog, restorable);
         open.repository().requireExists();
-        List<Period> periods = restorable.periods();
+        List<Moments> periods = restorable.periods();
+        ArchiveEnds ends = new ArchiveEnds(positions);
         survey = new Survey(
                 status,
-                position != null && reaches(catalog.periods(), position) ? position.timeline() : null,
-                position != null && !periods.isEmpty() && reaches(periods.getLast(), position),
-                catalog.lineage().names());
+                catalog.periods().stream().anyMatch(ends::extend) ? ends.timelines() : null,
+                !periods.isEmpty() && ends.extend(periods.getLast()),
+                catalog.root().lineage().names());
         verificationCheckDue = after(VERIFICATION_CHECKS);
         surveyDue = false;
         reportLoop.wake();
     }
 
-    private static boolean reaches(List<Period> periods, LogArchiver.Position position) {
-        return periods.stream().anyMatch(period -> reaches(period, position));
-    }
-
-    private static boolean reaches(Period period, LogArchiver.Position position) {
-        return (position.timeline().equals(period.timeline())
-                        && period.backups().getFirst().checkpoint().index()
-                                <= position.last().index()
-                        && period.lastIndex() >= position.last().index())
-                || period.backups().stream()
-                        .anyMatch(backup ->
-                                backup.incarnation() == position.timeline().incarnation()
-                                        && backup.checkpoint().matches(position.last()));
-    }
-
-    /** True if the log is being archived, and a backup lies on its timeline. */
+    /** True if all logs are being archived, and a backup lies on their timelines. */
     private boolean isAnchored() {
         Survey last = survey;
-        LogArchiver.Position position = position();
-        return last != null && position != null && position.timeline().equals(last.anchored());
+        return last != null && isAnchored(last);
+    }
+
+    private boolean isAnchored(Survey last) {
+        Opened open = opened;
+        Map<Integer, BackupName> anchored = last.anchored();
+        return open != null && anchored != null && open.archiver().continues(anchored);
     }
 
     private Duration after(Duration duration) {

@@ -1,19 +1,18 @@
 package dev.varve.backup.tasks;
 
 import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.ClusterCatalog;
 import dev.varve.backup.catalog.EntryStream;
+import dev.varve.backup.catalog.Lineage;
 import dev.varve.backup.catalog.Period;
 import dev.varve.backup.catalog.PieceGroup;
 import dev.varve.backup.catalog.PieceStream;
 import dev.varve.backup.catalog.StoredPiece;
 import dev.varve.backup.format.Piece;
+import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
-import dev.varve.commands.collections.Head;
-import dev.varve.storage.format.FrameCursor;
-import dev.varve.storage.format.FrameKind;
-import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.log.LogEntry;
@@ -25,13 +24,21 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.PriorityQueue;
+import java.util.Queue;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Finds changes of users' keys in the log archive. It reads only the pieces of the times in question. */
+/**
+ * Finds changes of users' keys in the log archive. It reads only the pieces of the times in question. The changes of
+ * shards are merged by their commit revisions.
+ */
 public final class ChangeSearch {
 
     /** Takes the changes that were found, oldest first. */
@@ -48,31 +55,91 @@ public final class ChangeSearch {
      */
     public record Omitted(boolean any, long deletes) {}
 
-    /** The entries of a piece after an index. Earlier ones repeat another piece, or precede the first backup. */
-    private record Slice(Period period, StoredPiece piece, long afterIndex) {}
+    /** The entries of a period after an index. Earlier ones repeat another period, or precede the first backup. */
+    private record Part(Catalog catalog, Period period, long afterIndex) {}
 
-    private final Catalog catalog;
-    private final List<Period> periods;
+    /** The entries of a piece after an index. */
+    private record Slice(Part part, StoredPiece piece, long afterIndex) {}
+
+    /** The place of a change among those of all groups. */
+    private record Order(int incarnationRank, long revision) implements Comparable<Order> {
+        @Override
+        public int compareTo(Order other) {
+            return incarnationRank == other.incarnationRank
+                    ? Long.compare(revision, other.revision)
+                    : Integer.compare(incarnationRank, other.incarnationRank);
+        }
+    }
+
+    private final Lineage lineage;
+
+    /** The archive of each group, oldest first. */
+    private final List<List<Part>> archives;
+
     private final Predicate<ArchivedChange> filter;
     private final ProgressListener progress;
 
-    public ChangeSearch(Catalog catalog, Predicate<ArchivedChange> filter, ProgressListener progress) {
-        this.catalog = catalog;
-        this.periods = catalog.periods().stream()
-                .sorted(Comparator.comparing(Period::from))
+    public ChangeSearch(ClusterCatalog catalog, Predicate<ArchivedChange> filter, ProgressListener progress) {
+        this.lineage = catalog.root().lineage();
+        this.archives = catalog.groups().stream()
+                .map(group -> catalog.isSharded() ? withoutRepeats(group) : whole(group))
                 .toList();
         this.filter = filter;
         this.progress = progress;
     }
 
+    private static List<Part> whole(Catalog group) {
+        return group.periods().stream()
+                .sorted(Comparator.comparing(Period::from))
+                .map(period -> new Part(
+                        group, period, period.backups().getFirst().checkpoint().index()))
+                .toList();
+    }
+
+    /** With shards, periods overlap. Revisions follow the clock then, and ascend also if a recovery reuses indexes. */
+    private List<Part> withoutRepeats(Catalog group) {
+        List<Part> parts = new ArrayList<>();
+        List<Period> periods = group.periods().stream()
+                .filter(period -> !period.groups().isEmpty())
+                .sorted(Comparator.comparing(period -> order(period.incarnation(), period.firstRevision())))
+                .toList();
+        for (Period period : periods) {
+            Period last = parts.isEmpty() ? null : parts.getLast().period();
+            long index = period.backups().getFirst().checkpoint().index();
+            if (last != null
+                    && last.incarnation() == period.incarnation()
+                    && period.backups().getFirst().settledRevision() <= last.lastRevision()) {
+                index = Math.max(index, last.lastIndex());
+            }
+            if (index < period.lastIndex()) {
+                parts.add(new Part(group, period, index));
+            }
+        }
+        return parts;
+    }
+
+    private Order order(long incarnation, long revision) {
+        return new Order(lineage.rank(incarnation), revision);
+    }
+
+    private Order order(ArchivedChange change) {
+        return order(change.incarnation(), change.revision());
+    }
+
+    /** True if any group has archived entries. */
+    public boolean hasArchive() {
+        return archives.stream()
+                .flatMap(List::stream)
+                .anyMatch(part -> !part.period().groups().isEmpty());
+    }
+
     /** Finds the changes from one time to another, both inclusive. */
     public void between(Instant from, Instant to, Sink sink) throws IOException {
-        long total = 0;
-        for (Period period : periods) {
-            total += groups(period, from, to).stream()
-                    .mapToLong(PieceGroup::sizeBytes)
-                    .sum();
-        }
+        long total = archives.stream()
+                .flatMap(List::stream)
+                .flatMap(part -> groups(part.period(), from, to).stream())
+                .mapToLong(PieceGroup::sizeBytes)
+                .sum();
         progress.begin("Searching", total, ProgressListener.Unit.BYTES);
         forward(from, to, Long.MAX_VALUE, sink);
     }
@@ -146,30 +213,93 @@ public final class ChangeSearch {
         }
     }
 
-    private void forward(Instant from, Instant to, long limit, Sink sink) throws IOException {
-        AtomicLong left = new AtomicLong(limit);
-        for (Period period : periods) {
-            for (PieceGroup group : groups(period, from, to)) {
-                for (Slice slice : slices(period, group, from, to)) {
-                    read(slice, from, to, change -> {
-                        if (left.getAndDecrement() > 0) {
-                            sink.accept(change);
-                        }
-                    });
-                    if (left.get() <= 0) {
-                        return;
-                    }
+    /** Lists the slices of one group's archive between two times, one folder at a time. */
+    private final class Slices {
+
+        private final Deque<Part> parts;
+        private final Instant from;
+        private final Instant to;
+        private final Deque<PieceGroup> groups = new ArrayDeque<>();
+        private final Deque<Slice> slices = new ArrayDeque<>();
+        private @Nullable Part part;
+
+        /** All changes that are not read yet come after this. */
+        Order settled = new Order(-1, 0);
+
+        Slices(List<Part> archive, Instant from, Instant to) {
+            this.parts = new ArrayDeque<>(archive);
+            this.from = from;
+            this.to = to;
+        }
+
+        @Nullable
+        Slice next() throws IOException {
+            while (slices.isEmpty() && !(groups.isEmpty() && parts.isEmpty())) {
+                Part current = part;
+                if (current == null || groups.isEmpty()) {
+                    current = parts.removeFirst();
+                    part = current;
+                    groups.addAll(groups(current.period(), from, to));
+                } else {
+                    slices.addAll(slices(current, groups.removeFirst(), from, to));
                 }
             }
+            Slice next = slices.pollFirst();
+            if (next != null) {
+                PieceName name = next.piece().name();
+                settled = order(name.timeline().incarnation(), name.lastRevision());
+            }
+            return next;
+        }
+    }
+
+    /** Reads on in the group that has settled least, and passes on the changes that all groups have settled. */
+    private void forward(Instant from, Instant to, long limit, Sink sink) throws IOException {
+        AtomicLong left = new AtomicLong(limit);
+        Sink limited = change -> {
+            if (left.getAndDecrement() > 0) {
+                sink.accept(change);
+            }
+        };
+        NavigableMap<Order, List<ArchivedChange>> waiting = new TreeMap<>();
+        Sink merged = change ->
+                waiting.computeIfAbsent(order(change), _ -> new ArrayList<>()).add(change);
+        Queue<Slices> groups = new PriorityQueue<>(Comparator.comparing((Slices each) -> each.settled));
+        archives.forEach(archive -> groups.add(new Slices(archive, from, to)));
+        while (!groups.isEmpty() && left.get() > 0) {
+            Slices group = groups.remove();
+            Slice slice = group.next();
+            if (slice != null) {
+                read(slice, from, to, archives.size() == 1 ? limited : merged);
+                groups.add(group);
+            }
+            Map<Order, List<ArchivedChange>> due =
+                    groups.isEmpty() ? waiting : waiting.headMap(groups.element().settled, true);
+            for (List<ArchivedChange> write : due.values()) {
+                for (ArchivedChange change : write) {
+                    limited.accept(change);
+                }
+            }
+            due.clear();
         }
     }
 
     private Deque<ArchivedChange> before(Instant time, int limit) throws IOException {
-        Instant to = time.minusNanos(1);
+        List<ArchivedChange> found = new ArrayList<>();
+        for (List<Part> archive : archives) {
+            found.addAll(before(archive, time.minusNanos(1), limit));
+        }
+        if (archives.size() > 1) {
+            found.sort(Comparator.comparing(ArchivedChange::time));
+        }
+        return new ArrayDeque<>(found.subList(Math.max(0, found.size() - limit), found.size()));
+    }
+
+    private Deque<ArchivedChange> before(List<Part> archive, Instant to, int limit) throws IOException {
         Deque<ArchivedChange> found = new ArrayDeque<>();
-        for (Period period : periods.reversed()) {
-            for (PieceGroup group : groups(period, Instant.MIN, to).reversed()) {
-                for (Slice slice : slices(period, group, Instant.MIN, to).reversed()) {
+        for (Part part : archive.reversed()) {
+            for (PieceGroup group : groups(part.period(), Instant.MIN, to).reversed()) {
+                for (Slice slice : slices(part, group, Instant.MIN, to).reversed()) {
                     Deque<ArchivedChange> last = new ArrayDeque<>();
                     read(slice, Instant.MIN, to, change -> {
                         last.addLast(change);
@@ -194,16 +324,17 @@ public final class ChangeSearch {
                 : within(period.groups(), group -> group.last().until(), from, to);
     }
 
-    private List<Slice> slices(Period period, PieceGroup group, Instant from, Instant to) throws IOException {
+    private List<Slice> slices(Part part, PieceGroup group, Instant from, Instant to) throws IOException {
+        Period period = part.period();
         int at = period.groups().indexOf(group);
         long index = Math.max(
-                period.backups().getFirst().checkpoint().index(),
+                part.afterIndex(),
                 at == 0 ? 0 : period.groups().get(at - 1).last().lastIndex());
         List<Slice> slices = new ArrayList<>();
-        PieceStream pieces = catalog.pieces(period, index);
+        PieceStream pieces = part.catalog().pieces(period, index);
         while (index < group.last().lastIndex()) {
             StoredPiece piece = Objects.requireNonNull(pieces.next());
-            slices.add(new Slice(period, piece, index));
+            slices.add(new Slice(part, piece, index));
             index = piece.name().lastIndex();
         }
         return within(slices, slice -> slice.piece().name().until(), from, to);
@@ -225,7 +356,7 @@ public final class ChangeSearch {
 
     private void read(Slice slice, Instant from, Instant to, Sink sink) throws IOException {
         Pause.checkInterrupt();
-        Piece piece = catalog.repository().piece(slice.piece().name());
+        Piece piece = slice.part().catalog().repository().piece(slice.piece().name());
         for (LogEntry entry : piece.entries()) {
             Instant time = piece.time(entry);
             if (entry.index() > slice.afterIndex()
@@ -233,68 +364,38 @@ public final class ChangeSearch {
                     && WriteParts.numberOf(entry.payload()) == WriteParts.NONE
                     && !time.isBefore(from)
                     && !time.isAfter(to)) {
-                long incarnation = piece.name().timeline().incarnation();
-                readParts(slice.period(), entry, time, incarnation, sink);
-                read(entry, entry.firstRevision() - 1, time, incarnation, sink);
+                EntryChanges changes =
+                        new EntryChanges(time, piece.name().timeline().incarnation(), change -> {
+                            if (filter.test(change)) {
+                                sink.accept(change);
+                            }
+                        });
+                readParts(slice.part(), entry, changes);
+                changes.read(entry, entry.firstRevision() - 1);
             }
         }
         progress.advance(slice.piece().sizeBytes());
     }
 
     /** Reads the parts that an entry commits, if it does. They may lie in earlier pieces. */
-    private void readParts(Period period, LogEntry commit, Instant time, long incarnation, Sink sink)
-            throws IOException {
+    private static void readParts(Part part, LogEntry commit, EntryChanges changes) throws IOException {
         int parts = WriteParts.committedBy(commit.payload());
         if (parts == WriteParts.NONE) {
             return;
         }
-        long revision = Piece.lastRevision(commit);
+        long revision = EntryChanges.commitRevision(commit);
         long index = commit.index() - parts;
         EntryStream entries;
         LogEntry entry;
         do { // Configurations may stand between the parts.
-            entries = catalog.entries(period, --index, ProgressListener.NONE);
+            entries = part.catalog().entries(part.period(), --index, ProgressListener.NONE);
             entry = Objects.requireNonNull(entries.next()).entry();
         } while (WriteParts.numberOf(entry.payload()) != 0);
         while (entry.index() < commit.index()) {
             if (entry.type() == RecordType.WRITES) {
-                read(entry, revision, time, incarnation, sink);
+                changes.read(entry, revision);
             }
             entry = Objects.requireNonNull(entries.next()).entry();
         }
-    }
-
-    /** @param before the revision of the frames that precede the first one of a client write */
-    private void read(LogEntry entry, long before, Instant time, long incarnation, Sink sink) throws IOException {
-        long revision = before;
-        FrameCursor frame = FrameCursor.plain(entry.payload());
-        while (frame.next()) {
-            revision = frame.revisionAfter(revision);
-            ArchivedChange.Kind kind = kind(frame);
-            if (kind != null && frame.keyspace() == Frames.USER) {
-                ArchivedChange change = new ArchivedChange(
-                        time,
-                        incarnation,
-                        revision,
-                        kind,
-                        frame.key(),
-                        kind == ArchivedChange.Kind.DELETE_RANGE ? frame.value() : new byte[0],
-                        kind == ArchivedChange.Kind.PUT ? frame.originalLength() : 0,
-                        frame.hasAttributes() ? Head.decode(frame.value()) : null);
-                if (filter.test(change)) {
-                    sink.accept(change);
-                }
-            }
-        }
-    }
-
-    private static ArchivedChange.@Nullable Kind kind(FrameCursor frame) {
-        return switch (frame.kind()) {
-            case FrameKind.PUT -> ArchivedChange.Kind.PUT;
-            case FrameKind.DELETE ->
-                frame.deadlineMicros() == 0 ? ArchivedChange.Kind.DELETE : ArchivedChange.Kind.EXPIRE;
-            case FrameKind.RANGE_DELETE -> ArchivedChange.Kind.DELETE_RANGE;
-            default -> null;
-        };
     }
 }

@@ -3,12 +3,15 @@ package dev.varve.backup.tasks;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.PieceName;
+import dev.varve.backup.format.ShardFolder;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
@@ -38,8 +41,38 @@ public final class DamageRecord {
         return objects;
     }
 
-    /** Returns the backups that need one of these objects, oldest first. */
-    public static List<BackupName> spoiled(OpenRepository repository, Set<String> objects) throws IOException {
+    /** Returns the whole names of the marked objects of all groups. */
+    public static Set<String> readAll(OpenRepository repository) throws IOException {
+        Set<String> paths = read(repository.objects());
+        for (int shard : repository.shards()) {
+            read(repository.shard(shard).objects()).forEach(object -> paths.add(ShardFolder.path(shard, object)));
+        }
+        return paths;
+    }
+
+    /** Returns the backups that need one of these objects, or whose shards do, oldest first. */
+    public static List<BackupName> spoiled(OpenRepository repository, Set<String> paths) throws IOException {
+        Set<BackupName> spoiled = new TreeSet<>(spoiledInGroup(repository, ShardFolder.objects(0, paths)));
+        Map<Integer, List<BackupName>> ofShards = new HashMap<>();
+        for (int shard : paths.isEmpty() ? List.<Integer>of() : repository.shards()) {
+            ofShards.put(shard, spoiledInGroup(repository.shard(shard), ShardFolder.objects(shard, paths)));
+        }
+        for (BackupName name : ofShards.isEmpty() ? List.<BackupName>of() : repository.backupNames()) {
+            try {
+                repository.description(name).backup().shards().forEach((shard, part) -> {
+                    if (paths.contains(ShardFolder.path(shard, part.object()))
+                            || ofShards.getOrDefault(shard, List.of()).contains(part)) {
+                        spoiled.add(name);
+                    }
+                });
+            } catch (DamagedObjectException e) {
+                // It is spoiled already, or a prune has just deleted it.
+            }
+        }
+        return List.copyOf(spoiled);
+    }
+
+    private static List<BackupName> spoiledInGroup(OpenRepository repository, Set<String> objects) throws IOException {
         List<BackupName> spoiled = new ArrayList<>();
         for (BackupName name : objects.isEmpty() ? List.<BackupName>of() : repository.backupNames()) {
             try {

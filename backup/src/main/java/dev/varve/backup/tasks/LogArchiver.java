@@ -7,6 +7,7 @@ import dev.varve.backup.catalog.Timeline;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.format.Description;
 import dev.varve.backup.format.EntryMark;
 import dev.varve.backup.format.Piece;
 import dev.varve.backup.format.PieceName;
@@ -23,14 +24,17 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Appends the leader's log to a timeline, one answer at a time. Each answer must continue the last archived entry.
+ * Appends the log of one group to a timeline, one answer at a time. Each answer must continue the last archived entry.
  * Otherwise the timeline ends, and the next backup begins a new one.
  *
  * <p>Thread safety: one thread calls {@link #step}. Any thread may call the other methods.
@@ -51,19 +55,39 @@ final class LogArchiver {
      * @param offsetMicros the wall clock less cluster time, as it was then
      * @param group the group of the last piece
      * @param groupPieces the number of pieces in that group; 0 if the timeline has none
+     * @param settledRevision later entries have only writes with higher commit revisions
      */
     record Position(
-            BackupName timeline, EntryMark last, Instant until, long offsetMicros, long group, int groupPieces) {
+            BackupName timeline,
+            EntryMark last,
+            Instant until,
+            long offsetMicros,
+            long group,
+            int groupPieces,
+            long settledRevision) {
 
         static Position of(Backup backup) {
-            long offsetMicros = Times.micros(backup.time()) - backup.clusterMicros();
-            return new Position(backup.name(), backup.checkpoint(), backup.time(), offsetMicros, 0, 0);
+            return new Position(
+                    backup.name(),
+                    backup.checkpoint(),
+                    backup.time(),
+                    backup.offsetMicros(),
+                    0,
+                    0,
+                    backup.settledRevision());
         }
 
         static Position after(Piece piece, int groupPieces) {
             PieceName name = piece.name();
             EntryMark last = piece.mark(name.lastIndex());
-            return new Position(name.timeline(), last, name.until(), piece.offsetMicros(), name.group(), groupPieces);
+            return new Position(
+                    name.timeline(),
+                    last,
+                    name.until(),
+                    piece.offsetMicros(),
+                    name.group(),
+                    groupPieces,
+                    name.lastRevision());
         }
 
         Place place() {
@@ -71,13 +95,20 @@ final class LogArchiver {
         }
 
         Position until(Instant time, long offset) {
-            return new Position(timeline, last, time, offset, group, groupPieces);
+            return new Position(timeline, last, time, offset, group, groupPieces, settledRevision);
         }
+    }
+
+    /** Learns of a split after its link is stored, and before the position passes it. */
+    @FunctionalInterface
+    interface Splits {
+        void linked(int child, Backup link);
     }
 
     private final OpenRepository repository;
     private final Destination destination;
-    private final List<BackupSource> sources;
+    private final Nodes nodes;
+    private final Splits splits;
     private final TaskContext context;
 
     /** Null while there is no timeline. Only {@link #begin} sets it then; otherwise only {@link #step} changes it. */
@@ -100,24 +131,51 @@ final class LogArchiver {
 
     private volatile @Nullable PieceName lastPiece;
 
-    private int leader;
+    private @Nullable BackupSource leader;
+
+    /** The revision of the last archived write, or of the last backup. A raise is no write. */
+    private final AtomicLong writtenRevision = new AtomicLong();
 
     /** True if the last step has archived every write that was acknowledged before it. */
     private boolean current;
 
     private volatile boolean continued;
 
-    /** Finds the end of the newest timeline. */
-    LogArchiver(OpenRepository repository, Destination destination, List<BackupSource> sources, TaskContext context)
-            throws IOException {
+    /** Makes an archiver without a timeline, for the group of the repository's objects. */
+    LogArchiver(OpenRepository repository, Destination destination, Nodes nodes, Splits splits, TaskContext context) {
         this.repository = repository;
         this.destination = destination;
-        this.sources = sources;
+        this.nodes = nodes;
+        this.splits = splits;
         this.context = context;
-        Backup newest = Lineage.read(repository).newestBackup(repository);
-        incarnation = newest == null ? null : newest.incarnation();
+    }
+
+    /** Finds the end of the newest timeline. Called before any other method. */
+    void continueAfter(Backup newest) throws IOException {
+        incarnation = newest.incarnation();
         spare = newest;
-        position = newest == null ? null : resume(newest);
+        Position end = resume(newest);
+        position = end;
+        writtenRevision.set(end == null ? 0 : end.settledRevision());
+    }
+
+    int shard() {
+        return repository.shard();
+    }
+
+    /** The incarnation of the last timeline; null if there was none. */
+    @Nullable
+    Long incarnation() {
+        return incarnation;
+    }
+
+    long writtenRevision() {
+        return writtenRevision.get();
+    }
+
+    /** True if the last step has archived every write that was acknowledged before it. */
+    boolean isCurrent() {
+        return current;
     }
 
     /** Continues the timeline of the backup's incarnation that ends last in history, whatever its name says. */
@@ -193,11 +251,16 @@ final class LogArchiver {
         incarnation = backup.incarnation();
         if (position == null) {
             position = Position.of(backup);
+            writtenRevision.set(backup.revision());
         }
     }
 
-    /** Archives one answer of the leader. Returns true if the next step should follow at once. */
-    boolean step() throws IOException {
+    /**
+     * Archives one answer of the leader. Returns true if the next step should follow at once.
+     *
+     * @param raise true if the group must settle the present cluster time, also without a write
+     */
+    boolean step(boolean raise) throws IOException {
         current = false;
         if (pending != null) {
             store(pending);
@@ -208,15 +271,19 @@ final class LogArchiver {
         }
         LogAnswer answer;
         try {
-            answer = ask(at.last().index());
+            answer = ask(at.last().index(), raise);
         } catch (LogGoneException e) {
             return end(at, address() + " no longer has the next entries", continued);
         }
         if (answer.incarnation() != at.timeline().incarnation()) {
-            destination.checkIncarnation(Lineage.read(repository), answer.incarnation(), address());
+            destination.checkIncarnation(Lineage.read(repository.shard(0)), answer.incarnation(), address());
             return end(at, address() + " has the accepted incarnation", true);
         }
-        if (!answer.previous().matches(at.last())) {
+        if (shard() != 0 && answer.previous().equals(new EntryMark(at.last().index(), 0, 0))) {
+            if (!isLink(at)) {
+                return end(at, address() + " no longer has the last archived entry", true);
+            }
+        } else if (!answer.previous().matches(at.last())) {
             return end(at, address() + " has another history, as after a reset to an old copy of its disk", true);
         }
         continued = true;
@@ -229,32 +296,44 @@ final class LogArchiver {
         return !answer.complete() && bytes >= FULL_BYTES;
     }
 
-    /** Archives every write that was acknowledged before this call. Returns null if the timeline has ended. */
-    @Nullable
-    Position catchUp() throws IOException {
-        do {
-            var _ = step();
-        } while (!current && position != null);
-        return current ? position : null;
+    /** True if a position is the split at which this shard began. All its histories have that entry. */
+    private boolean isLink(Position at) throws IOException {
+        try {
+            return at.groupPieces() == 0
+                    && repository.description(at.timeline()).backup().isLink();
+        } catch (DamagedObjectException e) {
+            return false;
+        }
     }
 
     private String address() {
-        return sources.get(leader).address();
+        return Objects.requireNonNull(leader).address();
     }
 
     /** Asks each node at most once, the last leader first. */
-    private LogAnswer ask(long afterIndex) throws IOException {
+    private LogAnswer ask(long afterIndex, boolean raise) throws IOException {
         Set<String> reasons = new TreeSet<>();
-        for (int tried = 0; tried < sources.size(); tried++) {
-            try {
-                return sources.get(leader).log(afterIndex);
-            } catch (UnavailableException e) {
-                Pause.checkInterrupt();
-                reasons.add(TaskContext.sentence(e));
-                leader = (leader + 1) % sources.size();
+        Set<BackupSource> asked = new HashSet<>();
+        do {
+            for (BackupSource source : nodes.from(leader)) {
+                try {
+                    if (asked.add(source)) {
+                        leader = source;
+                        return source.log(shard(), afterIndex, raise);
+                    }
+                } catch (UnavailableException e) {
+                    Pause.checkInterrupt();
+                    nodes.failed(source, e);
+                    if (shard() == 0 || e.reason() != UnavailableException.Reason.NO_REPLICA) {
+                        reasons.add(TaskContext.sentence(e));
+                    }
+                }
             }
-        }
-        throw new UnavailableException(String.join(" ", reasons), null);
+        } while (nodes.discover());
+        leader = null;
+        String why = String.join(" ", reasons);
+        throw new UnavailableException(
+                shard() == 0 ? why : ("No node that answers leads shard " + shard() + ". " + why).strip(), null);
     }
 
     /** @param accepted true if the node is known to have an incarnation that the repository takes */
@@ -266,8 +345,9 @@ final class LogArchiver {
                 && (next.incarnation() != at.timeline().incarnation()
                         || Position.of(next).place().isAfter(at.place()));
         position = next != null && usable ? Position.of(next) : null;
-        gaps.add("The log archive has a gap after " + Times.show(at.until()) + ": " + reason + ". It continues at "
-                + (usable ? "the newest" : "a new") + " backup.");
+        gaps.add("The log archive" + (shard() == 0 ? "" : " of shard " + shard()) + " has a gap after "
+                + Times.show(at.until()) + ": " + reason + ". It continues at " + (usable ? "the newest" : "a new")
+                + " backup.");
         if (accepted) {
             noteGaps();
         }
@@ -304,12 +384,12 @@ final class LogArchiver {
     private Piece piece(Position at, List<LogEntry> entries, long offsetMicros, Instant wall, boolean complete)
             throws IOException {
         long index = at.last().index();
-        long revision = 0;
+        long revision = at.settledRevision();
         for (LogEntry entry : entries) {
             if (entry.index() != ++index) {
                 throw new IOException(address() + " sent entry " + entry.index() + " in place of " + index + ".");
             }
-            revision = Piece.lastRevision(entry);
+            revision = Piece.settledRevision(entry, revision);
         }
         Instant logged = Times.ofMicros(entries.getLast().timeMicros() + offsetMicros);
         Instant until = complete ? wall : Times.earlier(Times.later(logged, at.until()), wall);
@@ -321,8 +401,17 @@ final class LogArchiver {
 
     private Position store(Piece piece) throws IOException {
         pending = piece;
+        Map<Integer, Description> links = piece.links(shard());
+        for (Map.Entry<Integer, Description> link : links.entrySet()) {
+            // Otherwise the parent's log could seem to continue with all its keys.
+            repository
+                    .shard(link.getKey())
+                    .write(link.getValue().backup().name().object(), link.getValue()::writeTo);
+        }
         repository.write(piece.name().object(), piece::writeTo);
         pending = null;
+        links.forEach((child, link) -> splits.linked(child, link.backup()));
+        writtenRevision.accumulateAndGet(piece.writtenRevision(), Math::max);
         lastPiece = piece.name();
         Position before = Objects.requireNonNull(position);
         Position next = Position.after(piece, piece.name().group() == before.group() ? before.groupPieces() + 1 : 1);

@@ -1,6 +1,8 @@
 package dev.varve.backup.tasks;
 
 import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.ClusterCatalog;
+import dev.varve.backup.catalog.ClusterStart;
 import dev.varve.backup.catalog.Lineage;
 import dev.varve.backup.catalog.PieceGroup;
 import dev.varve.backup.catalog.StoredPiece;
@@ -11,9 +13,11 @@ import dev.varve.backup.format.BackupFile;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.PieceName;
+import dev.varve.backup.format.ShardFolder;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.OpenRepository;
+import dev.varve.backup.repository.Repository;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -26,12 +30,17 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Deletes what no moment of the recent past needs. It deletes descriptions first, so an interrupted prune leaves only
  * objects that nothing names. The next prune deletes them.
+ *
+ * <p>With shards, the backups of the root decide. A shard keeps the backups that these name, its link while one of
+ * them precedes it, and its log from there on.
  */
 public final class Prune {
 
@@ -65,7 +74,7 @@ public final class Prune {
     /** Runs before each deletion, and throws if a backup may be running. Null if the prune only counts. */
     private final Job.@Nullable Work guard;
 
-    /** The objects that a verification has found damaged or missing. */
+    /** The whole names of the objects that a verification has found damaged or missing. */
     private final Set<String> damaged;
 
     private long pieces;
@@ -75,7 +84,7 @@ public final class Prune {
         this.repository = repository;
         this.context = context;
         this.guard = guard;
-        this.damaged = DamageRecord.read(repository.objects());
+        this.damaged = DamageRecord.readAll(repository);
     }
 
     /** Returns what {@link #delete} would delete. Writes nothing. */
@@ -136,7 +145,7 @@ public final class Prune {
             repository.objects().sync(BackupName.FOLDER);
         }
         try {
-            return prune(Catalog.read(repository, lineage, Set.of()), cutoff, now);
+            return prune(ClusterCatalog.read(repository, lineage, Set.of()), cutoff, now);
         } catch (DamagedObjectException e) {
             if (!e.isMissing()) {
                 throw e;
@@ -147,46 +156,205 @@ public final class Prune {
         }
     }
 
-    private Result prune(Catalog catalog, Instant cutoff, Instant now) throws IOException {
-        Map<BackupFile, Long> files = repository.files();
-        Set<BackupFile> whole = new HashSet<>(files.keySet());
-        Set<BackupFile> marked = damaged.stream()
-                .map(BackupFile::parse)
-                .filter(Objects::nonNull)
-                .collect(Collectors.toCollection(HashSet::new));
-        whole.removeAll(marked);
-        List<Backup> kept = kept(new Retention(catalog, cutoff, now.plus(CLOCK_TOLERANCE), whole));
-        List<BackupName> backups = needless(catalog, kept, cutoff);
-        for (Backup backup : kept) {
-            for (BackupFile file : repository.description(backup.name()).files()) {
-                files.remove(file);
-                marked.remove(file);
+    private Result prune(ClusterCatalog cluster, Instant cutoff, Instant now) throws IOException {
+        Map<Integer, Group> groups = new TreeMap<>();
+        for (Catalog catalog : cluster.groups()) {
+            groups.put(catalog.repository().shard(), new Group(catalog));
+        }
+        Group root = Objects.requireNonNull(groups.get(0));
+        Set<Backup> complete = complete(cluster);
+        Retention.Check whole = backup -> complete.contains(backup) && isWhole(backup, groups);
+        List<Backup> kept = kept(new Retention(root.catalog, cutoff, now.plus(CLOCK_TOLERANCE), whole));
+        root.backups = needless(root.catalog, kept, cutoff);
+        root.keepFilesOf(kept);
+        root.timelines =
+                cluster.isSharded() ? root.piecesBefore(kept, kept, cutoff) : oldPieces(root.catalog, kept, cutoff);
+        for (Group group : groups.values()) {
+            if (group.shard() != 0) {
+                group.follow(kept, cutoff);
             }
         }
-        sizeBytes = files.values().stream().mapToLong(Long::longValue).sum();
-        List<OldPieces> timelines = oldPieces(catalog, kept, cutoff);
         if (guard != null) {
-            long total = backups.size()
+            context.progress()
+                    .begin(
+                            "Deleting",
+                            groups.values().stream().mapToLong(Group::estimate).sum(),
+                            ProgressListener.Unit.ITEMS);
+        }
+        for (Group group : groups.values()) {
+            delete(group);
+        }
+        return new Result(
+                root.backups,
+                groups.values().stream().mapToLong(group -> group.files.size()).sum(),
+                pieces,
+                sizeBytes,
+                kept);
+    }
+
+    /** Returns the backups that have the descriptions of their shards, and the logs up to their revision. */
+    private Set<Backup> complete(ClusterCatalog cluster) throws IOException {
+        if (!cluster.isSharded()) {
+            return Set.copyOf(cluster.root().backups());
+        }
+        ClusterCatalog usable = damaged.isEmpty()
+                ? cluster
+                : ClusterCatalog.read(repository, cluster.root().lineage(), damaged);
+        return usable.starts().stream().map(ClusterStart::backup).collect(Collectors.toSet());
+    }
+
+    private static boolean isWhole(Backup backup, Map<Integer, Group> groups) throws IOException {
+        for (Group group : groups.values()) {
+            BackupName name =
+                    group.shard() == 0 ? backup.name() : backup.shards().get(group.shard());
+            if (name != null
+                    && !group.whole.containsAll(
+                            group.catalog.repository().description(name).files())) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** What is to be deleted of the root or a shard. */
+    private final class Group {
+
+        final Catalog catalog;
+        final Set<String> damaged;
+
+        /** The stored files that are not known to be damaged. */
+        final Set<BackupFile> whole;
+
+        /** The stored and the marked files that no kept backup needs. */
+        final Map<BackupFile, Long> files;
+
+        final Set<BackupFile> marked;
+        List<BackupName> backups = List.of();
+        List<OldPieces> timelines = List.of();
+
+        Group(Catalog catalog) throws IOException {
+            this.catalog = catalog;
+            this.damaged = ShardFolder.objects(catalog.repository().shard(), Prune.this.damaged);
+            this.files = catalog.repository().files();
+            this.marked = damaged.stream()
+                    .map(BackupFile::parse)
+                    .filter(Objects::nonNull)
+                    .collect(Collectors.toCollection(HashSet::new));
+            this.whole = new HashSet<>(files.keySet());
+            whole.removeAll(marked);
+        }
+
+        int shard() {
+            return catalog.repository().shard();
+        }
+
+        Repository objects() {
+            return catalog.repository().objects();
+        }
+
+        void keepFilesOf(List<Backup> kept) throws IOException {
+            for (Backup backup : kept) {
+                for (BackupFile file :
+                        catalog.repository().description(backup.name()).files()) {
+                    files.remove(file);
+                    marked.remove(file);
+                }
+            }
+        }
+
+        /** Keeps what a shard needs for the kept backups of the root. */
+        void follow(List<Backup> ofRoot, Instant cutoff) throws IOException {
+            Set<BackupName> named = ofRoot.stream()
+                    .flatMap(backup -> Stream.ofNullable(backup.shards().get(shard())))
+                    .collect(Collectors.toSet());
+            Set<Long> linked = ofRoot.stream()
+                    .filter(backup -> !backup.shards().containsKey(shard()))
+                    .map(Backup::incarnation)
+                    .collect(Collectors.toCollection(HashSet::new));
+            List<Backup> kept = catalog.backups().stream()
+                    .filter(backup -> backup.isLink()
+                            ? keepsLink(backup.name(), linked, ofRoot, cutoff)
+                            : named.contains(backup.name()))
+                    .toList();
+            Set<BackupName> read = catalog.backups().stream().map(Backup::name).collect(Collectors.toSet());
+            if (!read.containsAll(named)) {
+                context.progress()
+                        .note("A description of shard " + shard()
+                                + " cannot be read, so nothing of that shard is pruned. Run 'varve backup verify'.");
+                files.clear();
+                marked.clear();
+                return;
+            }
+            Set<BackupName> stay = kept.stream().map(Backup::name).collect(Collectors.toSet());
+            backups = catalog.lineage().names().stream() // A damaged description may be the link.
+                    .filter(name -> read.contains(name) ? !stay.contains(name) : !linked.contains(name.incarnation()))
+                    .toList();
+            keepFilesOf(kept);
+            // A stale listing may hide the link, and the pieces that follow it must stay then.
+            kept.stream().filter(Backup::isLink).forEach(link -> linked.remove(link.incarnation()));
+            timelines = piecesBefore(kept, ofRoot, cutoff).stream()
+                    .filter(old -> !linked.contains(old.timeline().name().incarnation()))
+                    .toList();
+        }
+
+        /** A run archives splits also while it has yet to complete the first backup of an incarnation. */
+        private boolean keepsLink(BackupName link, Set<Long> linked, List<Backup> ofRoot, Instant cutoff) {
+            return linked.contains(link.incarnation())
+                    || (!hasBackup(ofRoot, link.incarnation()) && !link.time().isBefore(horizon(ofRoot, cutoff)));
+        }
+
+        /** With shards a backup lies on several timelines, so all keep their entries after the oldest one. */
+        List<OldPieces> piecesBefore(List<Backup> kept, List<Backup> ofRoot, Instant cutoff) throws IOException {
+            List<OldPieces> old = new ArrayList<>();
+            for (Timeline timeline : Timeline.list(objects())) {
+                long incarnation = timeline.name().incarnation();
+                OptionalLong first = kept.stream()
+                        .filter(backup -> backup.incarnation() == incarnation)
+                        .mapToLong(backup -> backup.checkpoint().index())
+                        .min();
+                if (first.isPresent()) {
+                    old.add(new OldPieces(timeline, first.getAsLong(), Instant.MAX));
+                } else {
+                    old.add(new OldPieces(timeline, Long.MAX_VALUE, horizon(ofRoot, cutoff)));
+                }
+            }
+            return old;
+        }
+
+        long estimate() {
+            return backups.size()
                     + files.size()
                     + timelines.stream().mapToLong(old -> old.estimate(catalog)).sum();
-            context.progress().begin("Deleting", total, ProgressListener.Unit.ITEMS);
         }
-        delete(backups.stream().map(BackupName::object).toList());
-        delete(files.keySet().stream().map(BackupFile::object).sorted().toList());
-        for (OldPieces old : timelines) {
-            delete(old);
+    }
+
+    private static boolean hasBackup(List<Backup> backups, long incarnation) {
+        return backups.stream().anyMatch(backup -> backup.incarnation() == incarnation);
+    }
+
+    private void delete(Group group) throws IOException {
+        sizeBytes += group.files.values().stream().mapToLong(Long::longValue).sum();
+        if (guard != null && group.shard() != 0) {
+            group.objects().sync(BackupName.FOLDER);
+        }
+        delete(group, group.backups.stream().map(BackupName::object).toList());
+        delete(
+                group,
+                group.files.keySet().stream().map(BackupFile::object).sorted().toList());
+        for (OldPieces old : group.timelines) {
+            delete(group, old);
         }
         if (guard != null) { // A missing file that no backup needs any more has left only its mark.
             DamageRecord.remove(
-                    repository.objects(),
-                    marked.stream().map(BackupFile::object).toList());
-            for (OldPieces old : timelines) { // The same holds for a gap before the oldest backup of its timeline.
+                    group.objects(),
+                    group.marked.stream().map(BackupFile::object).toList());
+            for (OldPieces old :
+                    group.timelines) { // The same holds for a gap before the oldest backup of its timeline.
                 DamageRecord.remove(
-                        repository.objects(),
-                        DamageRecord.gaps(damaged, old.timeline().name(), old.lastIndex()));
+                        group.objects(),
+                        DamageRecord.gaps(group.damaged, old.timeline().name(), old.lastIndex()));
             }
         }
-        return new Result(backups, files.size(), pieces, sizeBytes, kept);
     }
 
     /** Also keeps each backup that a piece may continue which could not be read, until a verification has marked it. */
@@ -194,7 +362,7 @@ public final class Prune {
         Catalog catalog = retention.catalog();
         Set<Backup> kept = new HashSet<>(retention.kept());
         if (catalog.damage().isEmpty()
-                || !catalog.damage().stream().allMatch(damage -> damaged.contains(damage.object()))) {
+                || !catalog.damage().stream().allMatch(damage -> damaged.contains(damage.path()))) {
             kept.addAll(catalog.unplaced());
         }
         return catalog.backups().stream().filter(kept::contains).toList();
@@ -285,7 +453,7 @@ public final class Prune {
         return old;
     }
 
-    private void delete(OldPieces old) throws IOException {
+    private void delete(Group of, OldPieces old) throws IOException {
         for (long group : old.timeline().groups()) {
             if (group > old.lastIndex()) {
                 return;
@@ -295,19 +463,19 @@ public final class Prune {
                     .toList();
             pieces += needless.size();
             sizeBytes += needless.stream().mapToLong(StoredPiece::sizeBytes).sum();
-            delete(needless.stream().map(piece -> piece.name().object()).toList());
+            delete(of, needless.stream().map(piece -> piece.name().object()).toList());
         }
     }
 
-    private void delete(List<String> objects) throws IOException {
+    private void delete(Group group, List<String> objects) throws IOException {
         for (int from = 0; guard != null && from < objects.size(); from += BATCH) {
             List<String> batch = objects.subList(from, Math.min(objects.size(), from + BATCH));
             repository.requireExists(); // A new repository in its place may need objects of the same names.
             guard.run();
-            repository.objects().deleteAll(batch);
+            group.objects().deleteAll(batch);
             DamageRecord.remove(
-                    repository.objects(),
-                    batch.stream().filter(damaged::contains).toList());
+                    group.objects(),
+                    batch.stream().filter(group.damaged::contains).toList());
             context.progress().advance(batch.size());
         }
     }

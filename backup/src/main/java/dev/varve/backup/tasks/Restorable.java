@@ -1,28 +1,32 @@
 package dev.varve.backup.tasks;
 
-import dev.varve.backup.catalog.Catalog;
-import dev.varve.backup.catalog.Period;
+import dev.varve.backup.catalog.ClusterCatalog;
+import dev.varve.backup.catalog.Moments;
 import dev.varve.backup.format.BackupName;
+import dev.varve.backup.repository.OpenRepository;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 
 /**
  * The periods that a repository can restore despite its {@linkplain DamageRecord recorded damage}.
  *
- * @param damaged the damaged and missing objects
+ * @param damaged the whole names of the damaged and missing objects
  * @param spoiled the backups that need one of them
  * @param periods the periods that remain
  */
-public record Restorable(Set<String> damaged, List<BackupName> spoiled, List<Period> periods) {
+public record Restorable(Set<String> damaged, List<BackupName> spoiled, List<Moments> periods) {
 
-    /** Applies the result of {@link DamageRecord#read} to a catalog. */
-    public static Restorable of(Catalog catalog, Set<String> damaged) throws IOException {
-        List<BackupName> spoiled = DamageRecord.spoiled(catalog.repository(), damaged);
+    /** Applies the result of {@link DamageRecord#readAll} to a catalog. */
+    public static Restorable of(ClusterCatalog catalog, Set<String> damaged) throws IOException {
+        OpenRepository repository = catalog.root().repository();
+        Set<BackupName> spoiled = new TreeSet<>(DamageRecord.spoiled(repository, damaged));
         Set<String> without = new HashSet<>(damaged);
         spoiled.forEach(name -> without.add(name.object()));
-        Catalog usable = without.isEmpty() ? catalog : Catalog.read(catalog.repository(), without);
-        return new Restorable(damaged, spoiled, usable.periods());
+        ClusterCatalog usable = without.isEmpty() ? catalog : ClusterCatalog.read(repository, without);
+        spoiled.addAll(usable.incomplete().keySet());
+        return new Restorable(damaged, List.copyOf(spoiled), usable.periods());
     }
 }

@@ -5,7 +5,6 @@ import dev.varve.backup.catalog.Period;
 import dev.varve.backup.catalog.PieceStream;
 import dev.varve.backup.catalog.StoredPiece;
 import dev.varve.backup.format.Backup;
-import dev.varve.backup.format.BackupFile;
 import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.Piece;
 import dev.varve.backup.format.PieceName;
@@ -26,9 +25,14 @@ import org.jspecify.annotations.Nullable;
  * one that is earlier than a time before it in history.
  *
  * @param now no clock that was right has shown a later time
- * @param whole the stored files that are not known to be damaged
+ * @param whole says whether a backup has all its files, and none that is known to be damaged
  */
-record Retention(Catalog catalog, Instant cutoff, Instant now, Set<BackupFile> whole) {
+record Retention(Catalog catalog, Instant cutoff, Instant now, Check whole) {
+
+    @FunctionalInterface
+    interface Check {
+        boolean test(Backup backup) throws IOException;
+    }
 
     /** Passes over times in the order of history, up to the first one that is known to be after the cutoff. */
     private final class Walk {
@@ -76,8 +80,7 @@ record Retention(Catalog catalog, Instant cutoff, Instant now, Set<BackupFile> w
             }
         }
         for (int i : old.reversed()) {
-            if (whole.containsAll(
-                    catalog.repository().description(backups.get(i).name()).files())) {
+            if (whole.test(backups.get(i))) {
                 return backups.subList(i, backups.size());
             }
         }

@@ -1,6 +1,8 @@
 package dev.varve.backup.tasks;
 
 import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.ClusterCatalog;
+import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.source.Attempt;
 import dev.varve.backup.source.BackupSource;
 import dev.varve.backup.source.BackupStatus;
@@ -15,13 +17,13 @@ public final class StatusReport {
     private StatusReport() {}
 
     /** Returns the status of a repository. It has no archive time, which only a running archiver knows. */
-    public static BackupStatus of(Catalog catalog) throws IOException {
-        return of(
-                catalog,
-                Restorable.of(catalog, DamageRecord.read(catalog.repository().objects())));
+    public static BackupStatus of(OpenRepository repository) throws IOException {
+        ClusterCatalog catalog = ClusterCatalog.read(repository);
+        return of(catalog, Restorable.of(catalog, DamageRecord.readAll(repository)));
     }
 
-    static BackupStatus of(Catalog catalog, Restorable restorable) throws IOException {
+    static BackupStatus of(ClusterCatalog cluster, Restorable restorable) throws IOException {
+        Catalog catalog = cluster.root();
         return new BackupStatus(
                 catalog.lastBackupTime(),
                 null,
@@ -32,7 +34,7 @@ public final class StatusReport {
                 last(catalog.backups(), BackupStatus.BACKUPS_MAX)
                         .map(backup -> new BackupStatus.Listed(
                                 backup.name(),
-                                backup.sizeBytes(),
+                                backup.clusterSizeBytes(),
                                 restorable.spoiled().contains(backup.name())))
                         .toList(),
                 restorable.damaged().size(),

@@ -32,6 +32,10 @@ public record TaskContext(Environment environment, Pause pause, ProgressListener
         return HexFormat.of().toHexDigits(environment.random().nextLong());
     }
 
+    static String group(int shard) {
+        return shard == 0 ? "the root" : "shard " + shard;
+    }
+
     /** Returns the message of a failure as a sentence. */
     static String sentence(IOException failure) {
         String message = IoErrors.describe(failure);

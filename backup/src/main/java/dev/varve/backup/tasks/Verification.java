@@ -1,8 +1,8 @@
 package dev.varve.backup.tasks;
 
 import dev.varve.backup.catalog.Catalog;
-import dev.varve.backup.catalog.Period;
-import dev.varve.backup.catalog.PieceGroup;
+import dev.varve.backup.catalog.ClusterCatalog;
+import dev.varve.backup.catalog.Moments;
 import dev.varve.backup.catalog.StoredPiece;
 import dev.varve.backup.catalog.Timeline;
 import dev.varve.backup.format.Backup;
@@ -12,6 +12,7 @@ import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.EntryMark;
 import dev.varve.backup.format.Piece;
 import dev.varve.backup.format.PieceName;
+import dev.varve.backup.format.ShardFolder;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
@@ -25,11 +26,14 @@ import java.io.OutputStream;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -59,7 +63,7 @@ public final class Verification {
             List<DamagedObjectException> damage,
             List<BackupName> spoiled,
             List<BackupStatus.Span> lost,
-            List<Period> periods) {
+            List<Moments> periods) {
 
         /** True if the repository has a backup, and nothing is damaged or missing. */
         public boolean passed() {
@@ -67,9 +71,19 @@ public final class Verification {
         }
     }
 
-    private final OpenRepository repository;
+    private final OpenRepository root;
     private final ProgressListener progress;
+
+    /** The objects of the group that is being read. */
+    private OpenRepository repository;
+
+    /** The links that the splits in the archives call for, by the ids of their shards. */
+    private final Map<Integer, Set<BackupName>> links = new TreeMap<>();
+
+    /** By whole names. */
     private final Map<String, DamagedObjectException> damage = new TreeMap<>();
+
+    private final List<Integer> groups = new ArrayList<>();
 
     /** What the repository could restore without the damage. */
     private final List<BackupStatus.Span> intended = new ArrayList<>();
@@ -78,20 +92,26 @@ public final class Verification {
     private long sizeBytes;
 
     private Verification(OpenRepository repository, ProgressListener progress) {
+        this.root = repository;
         this.repository = repository;
         this.progress = progress;
     }
 
     /** Verifies a repository. Tries to record the damage in it, or the time if it passes. */
     public static Result verify(OpenRepository repository, ProgressListener progress) throws IOException {
-        Result result = new Verification(repository, progress).verify();
+        Verification verification = new Verification(repository, progress);
+        Result result = verification.verify();
         repository.requireExists(); // In an emptied place, every object looks as if it had been pruned.
         // A gap in the log has a pattern for a name, and not every repository allows a '*' in the name of a mark.
         Set<String> damaged = result.damage().stream()
-                .map(damage -> damage.object().replace("*", DamageRecord.ANY))
+                .map(damage -> damage.path().replace("*", DamageRecord.ANY))
                 .collect(Collectors.toSet());
         try {
-            DamageRecord.replace(repository.objects(), damaged);
+            Set<Integer> groups = new TreeSet<>(verification.groups);
+            groups.addAll(verification.links.keySet());
+            for (int shard : groups) {
+                DamageRecord.replace(repository.shard(shard).objects(), ShardFolder.objects(shard, damaged));
+            }
         } catch (IOException e) {
             progress.note("Cannot update the record of damage in the repository: " + TaskContext.sentence(e)
                     + (damaged.isEmpty() ? "" : " Do not prune before the damaged objects are deleted or replaced."));
@@ -116,33 +136,56 @@ public final class Verification {
     }
 
     private Result verify() throws IOException {
-        Catalog catalog = Catalog.read(repository);
+        ClusterCatalog catalog = ClusterCatalog.read(root);
         catalog.damage().forEach(this::add);
         catalog.periods().forEach(period -> intended.add(new BackupStatus.Span(period.from(), period.to())));
-        Map<BackupFile, Long> files = repository.files();
-        long total = files.values().stream().mapToLong(Long::longValue).sum()
-                + catalog.periods().stream()
-                        .flatMap(period -> period.groups().stream())
-                        .mapToLong(PieceGroup::sizeBytes)
-                        .sum();
+        Map<Catalog, Map<BackupFile, Long>> files = new LinkedHashMap<>();
+        long total = 0;
+        for (Catalog group : catalog.groups()) {
+            Map<BackupFile, Long> stored = group.repository().files();
+            files.put(group, stored);
+            total += stored.values().stream().mapToLong(Long::longValue).sum() + group.pieceBytes();
+        }
         progress.begin("Verifying", total, ProgressListener.Unit.BYTES);
-        for (Map.Entry<BackupFile, Long> file : files.entrySet()) {
-            check(file.getKey(), file.getValue());
+        Set<BackupName> spoiled = new TreeSet<>();
+        for (Map.Entry<Catalog, Map<BackupFile, Long>> each : files.entrySet()) {
+            Catalog group = each.getKey();
+            repository = group.repository();
+            int shard = repository.shard();
+            groups.add(shard);
+            for (Map.Entry<BackupFile, Long> file : each.getValue().entrySet()) {
+                check(file.getKey(), file.getValue());
+            }
+            for (Timeline timeline : Timeline.list(repository.objects())) {
+                check(timeline, group, !catalog.isSharded());
+            }
+            List<BackupName> own = spoiled(group, each.getValue().keySet());
+            spoiled.addAll(
+                    shard == 0
+                            ? own
+                            : catalog.root().backups().stream()
+                                    .filter(backup ->
+                                            own.contains(backup.shards().get(shard)))
+                                    .map(Backup::name)
+                                    .toList());
         }
-        for (Timeline timeline : Timeline.list(repository.objects())) {
-            check(timeline, catalog);
+        if (catalog.isSharded()) {
+            checkAcrossGroups(catalog);
         }
-        List<BackupName> spoiled = spoiled(catalog, files.keySet());
         Set<String> without = new HashSet<>(damage.keySet());
         spoiled.forEach(name -> without.add(name.object()));
-        List<Period> periods = (without.isEmpty() ? catalog : Catalog.read(repository, without)).periods();
-        List<BackupStatus.Span> lost = damage.isEmpty() ? List.of() : lost(periods);
-        return new Result(objects, sizeBytes, List.copyOf(damage.values()), spoiled, lost, periods);
+        ClusterCatalog usable = without.isEmpty() ? catalog : ClusterCatalog.read(root, without);
+        if (!without.isEmpty()) {
+            spoiled.addAll(usable.incomplete().keySet());
+        }
+        List<BackupStatus.Span> lost = damage.isEmpty() ? List.of() : lost(usable.periods());
+        return new Result(
+                objects, sizeBytes, List.copyOf(damage.values()), List.copyOf(spoiled), lost, usable.periods());
     }
 
     private void add(DamagedObjectException finding) {
         if (damage.size() < FINDINGS_MAX) {
-            damage.putIfAbsent(finding.object(), finding);
+            damage.putIfAbsent(finding.path(), finding);
         }
     }
 
@@ -153,10 +196,10 @@ public final class Verification {
             reading.run();
         } catch (DamagedObjectException e) {
             if (!e.isMissing()) {
-                add(e);
+                add(e.in(repository.shard()));
             }
         } catch (CorruptionException e) {
-            add(new DamagedObjectException(object, e.reason()));
+            add(new DamagedObjectException(object, e.reason()).in(repository.shard()));
         }
         objects++;
         sizeBytes += storedBytes;
@@ -173,7 +216,8 @@ public final class Verification {
         });
     }
 
-    private void check(Timeline timeline, Catalog catalog) throws IOException {
+    /** @param alone true if no other group is needed to restore this timeline */
+    private void check(Timeline timeline, Catalog catalog, boolean alone) throws IOException {
         // The archive must be complete from the first backup of the timeline. Earlier pieces may be half pruned.
         Backup first = Stream.concat(
                         catalog.backups().stream()
@@ -183,24 +227,28 @@ public final class Verification {
                                 .flatMap(period -> period.backups().stream()))
                 .min(Comparator.comparingLong(backup -> backup.checkpoint().index()))
                 .orElse(null);
+        int known = damage.size();
         Chain chain = new Chain(first);
         Instant until = Instant.MIN;
         for (long group : timeline.groups()) {
             for (StoredPiece piece : timeline.pieces(group)) {
                 chain.checkName(piece.name());
-                read(
-                        piece.name().object(),
-                        piece.sizeBytes(),
-                        () -> chain.checkContents(repository.piece(piece.name())));
+                read(piece.name().object(), piece.sizeBytes(), () -> {
+                    Piece contents = repository.piece(piece.name());
+                    contents.links(repository.shard())
+                            .forEach((child, link) -> links.computeIfAbsent(child, _ -> new TreeSet<>())
+                                    .add(link.backup().name()));
+                    chain.checkContents(contents);
+                });
                 until = Times.later(until, piece.name().until());
             }
         }
         List<BackupName> names = repository.backupNames();
         if (first != null && names.contains(first.name())) { // Otherwise a prune has run meanwhile.
-            chain.gaps.forEach(this::add);
+            chain.gaps.forEach(gap -> add(gap.in(repository.shard())));
         }
         Instant from = names.contains(timeline.name()) ? timeline.name().time() : first == null ? until : first.time();
-        if (from.isBefore(until)) {
+        if (from.isBefore(until) && (alone || damage.size() > known)) {
             intended.add(new BackupStatus.Span(from, until));
         }
     }
@@ -253,29 +301,55 @@ public final class Verification {
                     List<BackupFile> files = repository.description(name).files();
                     files.stream()
                             .filter(file -> !stored.contains(file))
-                            .forEach(file -> add(DamagedObjectException.missing(file.object())));
-                    if (files.stream().anyMatch(file -> !stored.contains(file) || damage.containsKey(file.object()))) {
+                            .forEach(file -> add(DamagedObjectException.missing(file.object())
+                                    .in(repository.shard())));
+                    if (files.stream().anyMatch(file -> !stored.contains(file) || isDamaged(file.object()))) {
                         spoiled.add(name);
                     }
                 });
             }
-            if (damage.containsKey(name.object())) {
+            if (isDamaged(name.object())) {
                 spoiled.add(name);
             }
         }
         return spoiled;
     }
 
+    private boolean isDamaged(String object) {
+        return damage.containsKey(ShardFolder.path(repository.shard(), object));
+    }
+
+    /** Notes the missing descriptions, links and logs of shards, unless a prune has deleted their backups meanwhile. */
+    private void checkAcrossGroups(ClusterCatalog catalog) throws IOException {
+        Map<Integer, List<BackupName>> listed = new HashMap<>();
+        for (int child : links.keySet()) {
+            listed.put(child, root.shard(child).backupNames());
+        }
+        List<BackupName> names = root.backupNames();
+        for (Backup backup : catalog.root().backups()) {
+            if (!names.contains(backup.name())) {
+                continue;
+            }
+            Stream.ofNullable(catalog.incomplete().get(backup.name())).forEach(this::add);
+            links.forEach((child, called) -> called.stream()
+                    .filter(link -> link.incarnation() == backup.incarnation()
+                            && !backup.shards().containsKey(child))
+                    .filter(link -> !listed.getOrDefault(child, List.of()).contains(link))
+                    .forEach(link ->
+                            add(DamagedObjectException.missing(link.object()).in(child))));
+        }
+    }
+
     /** Returns the intended times that none of the periods covers, oldest first. */
-    private List<BackupStatus.Span> lost(List<Period> periods) {
-        List<Period> ordered =
-                periods.stream().sorted(Comparator.comparing(Period::from)).toList();
+    private List<BackupStatus.Span> lost(List<Moments> periods) {
+        List<Moments> ordered =
+                periods.stream().sorted(Comparator.comparing(Moments::from)).toList();
         intended.sort(Comparator.comparing(BackupStatus.Span::from));
         List<BackupStatus.Span> lost = new ArrayList<>();
         Instant at = Instant.MIN;
         for (BackupStatus.Span span : intended) {
             at = Times.later(at, span.from());
-            for (Period period : ordered) {
+            for (Moments period : ordered) {
                 Instant end = Times.earlier(period.from(), span.to());
                 if (at.isBefore(end)) {
                     lost.add(new BackupStatus.Span(at, end));

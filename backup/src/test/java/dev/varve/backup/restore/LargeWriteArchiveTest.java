@@ -4,7 +4,7 @@ import static dev.varve.backup.restore.ArchivedStore.bytes;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.ClusterCatalog;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.restore.ArchivedStore.Restored;
 import dev.varve.backup.tasks.ChangeSearch;
@@ -114,7 +114,7 @@ class LargeWriteArchiveTest {
 
     private List<String> search(Instant from, Instant to) throws IOException {
         List<String> found = new ArrayList<>();
-        new ChangeSearch(Catalog.read(source.repository()), change -> true, ProgressListener.NONE)
+        new ChangeSearch(ClusterCatalog.read(source.repository()), change -> true, ProgressListener.NONE)
                 .between(from, to, change -> found.add(new String(change.key(), UTF_8) + change.revision()));
         return found;
     }

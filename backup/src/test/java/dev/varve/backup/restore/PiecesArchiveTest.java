@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.ClusterCatalog;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.restore.ArchivedStore.Restored;
 import dev.varve.backup.tasks.ChangeSearch;
@@ -161,7 +161,7 @@ class PiecesArchiveTest {
     @Test
     void aSearchShowsOnlyTheLastWriteOfEachCommand() throws IOException {
         List<Long> found = new ArrayList<>();
-        new ChangeSearch(Catalog.read(source.repository()), change -> true, ProgressListener.NONE)
+        new ChangeSearch(ClusterCatalog.read(source.repository()), change -> true, ProgressListener.NONE)
                 .between(Instant.EPOCH, source.now(), change -> found.add(change.revision()));
 
         List<Long> expected = new ArrayList<>(states.tailMap(1L).keySet());

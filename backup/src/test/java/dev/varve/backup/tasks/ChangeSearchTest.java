@@ -3,6 +3,7 @@ package dev.varve.backup.tasks;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.ClusterCatalog;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteBatch;
@@ -49,7 +50,10 @@ class ChangeSearchTest {
 
     private List<Long> around(Instant time, KeyRange range) throws IOException {
         List<Long> found = new ArrayList<>();
-        var _ = new ChangeSearch(catalog, change -> change.touches(range), ProgressListener.NONE)
+        var _ = new ChangeSearch(
+                        ClusterCatalog.read(catalog.repository()),
+                        change -> change.touches(range),
+                        ProgressListener.NONE)
                 .around(time, 3, Duration.ZERO, change -> found.add(change.revision()));
         return found;
     }
@@ -57,7 +61,8 @@ class ChangeSearchTest {
     @Test
     void aPeriodHasEachChangeOnce() throws IOException {
         List<ArchivedChange> found = new ArrayList<>();
-        new ChangeSearch(catalog, change -> true, ProgressListener.NONE).between(before(6), before(61), found::add);
+        new ChangeSearch(ClusterCatalog.read(catalog.repository()), change -> true, ProgressListener.NONE)
+                .between(before(6), before(61), found::add);
         assertThat(found.stream().map(change -> (int) change.revision()))
                 .containsExactlyElementsOf(IntStream.rangeClosed(6, 60).boxed().toList());
         assertThat(found.getFirst().valueBytes()).isEqualTo(6);
@@ -76,7 +81,8 @@ class ChangeSearchTest {
     @Test
     void aroundShowsTheRangeDeletesNearByAndSaysWhetherItIsCut() throws IOException {
         Duration near = Duration.ofMinutes(10);
-        ChangeSearch search = new ChangeSearch(catalog, change -> true, ProgressListener.NONE);
+        ChangeSearch search =
+                new ChangeSearch(ClusterCatalog.read(catalog.repository()), change -> true, ProgressListener.NONE);
         List<Long> found = new ArrayList<>();
         ChangeSearch.Sink sink = change -> found.add(change.revision());
         assertThat(search.around(before(10), 2, near, sink).any()).isTrue();

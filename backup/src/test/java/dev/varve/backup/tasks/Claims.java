@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 
 import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.Moments;
 import dev.varve.backup.catalog.Period;
 import dev.varve.backup.catalog.PieceStream;
 import dev.varve.backup.catalog.StoredPiece;
@@ -92,7 +93,7 @@ final class Claims {
         return new Claim(site(backup.incarnation()), backup.revision());
     }
 
-    List<Claim> of(Period period) {
+    List<Claim> of(Moments period) {
         return between(site(period.incarnation()), period.firstRevision(), period.lastRevision());
     }
 

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import dev.varve.backup.catalog.Period;
+import dev.varve.backup.catalog.Moments;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.DirectoryRepository;
 import dev.varve.backup.repository.OpenRepository;
@@ -70,7 +70,7 @@ class DirectoryFaultTest {
     }
 
     /** Returns the periods, after checking that nothing that they need is damaged or missing. */
-    private List<Period> check(SimulatedDisk disk) throws IOException {
+    private List<Moments> check(SimulatedDisk disk) throws IOException {
         OpenRepository repository = OpenRepository.find(on(new SimulatedFileSystem(disk)), null);
         if (repository == null) {
             return List.of();
@@ -81,7 +81,7 @@ class DirectoryFaultTest {
     }
 
     /** Kills a task at each call. Cuts the power then, and also after the task was repeated. */
-    private void crashAtEachCall(Task task, Consumer<List<Period>> finished) throws IOException {
+    private void crashAtEachCall(Task task, Consumer<List<Moments>> finished) throws IOException {
         RandomGenerator random = Seeds.random(1);
         for (int call = 1 + Seeds.offset(STRIDE); ; call += STRIDE) {
             assertThat(call).isLessThan(1_000);
@@ -119,7 +119,7 @@ class DirectoryFaultTest {
                 repository -> {
                     var _ = scene.run(repository, null, scene.node).archive();
                 },
-                periods -> assertThat(periods).extracting(Period::lastRevision).containsExactly(35L));
+                periods -> assertThat(periods).extracting(Moments::lastRevision).containsExactly(35L));
     }
 
     @Test
@@ -142,7 +142,7 @@ class DirectoryFaultTest {
             SimulatedFileSystem files = new SimulatedFileSystem();
             files.faults().failOnce(FaultPlan.kinds(CallKind.CHANGES), call, FaultPlan::inputOutputError);
             Throwable failure = catchThrowable(() -> create(on(files)));
-            List<Period> periods = check(files.disk().afterPowerCut(Seeds.random(call), CrashMode.FORGET_UNSYNCED));
+            List<Moments> periods = check(files.disk().afterPowerCut(Seeds.random(call), CrashMode.FORGET_UNSYNCED));
             assertThat(failure == null ? periods.size() == 1 : failure instanceof IOException)
                     .as("call %d", call)
                     .isTrue();
@@ -160,7 +160,7 @@ class DirectoryFaultTest {
                 files.disk().paths().stream().mapToLong(files.disk()::sizeBytes).sum() + 1_000);
         assertThatThrownBy(() -> create(on(files)))
                 .hasMessageContaining("The disk of the repository /repository is full");
-        assertThat(check(files.disk().copy())).extracting(Period::lastRevision).containsExactly(30L);
+        assertThat(check(files.disk().copy())).extracting(Moments::lastRevision).containsExactly(30L);
     }
 
     @Test
@@ -173,7 +173,7 @@ class DirectoryFaultTest {
         scene.machine.files().setCapacityBytes(0);
         prune(scene.repository);
         assertThat(check(scene.machine.files().disk().copy()))
-                .extracting(Period::lastRevision)
+                .extracting(Moments::lastRevision)
                 .containsExactly(60L);
     }
 

@@ -80,7 +80,7 @@ class DrillTest {
         BackupStatus.Drill drill = drill(scene.repository).summary();
         assertThat(drill.error()).contains("is damaged");
         assertThat(drill.moment()).isNull();
-        assertThat(StatusReport.of(scene.catalog()).drill()).isEqualTo(drill);
+        assertThat(StatusReport.of(scene.open()).drill()).isEqualTo(drill);
     }
 
     @Test
@@ -122,6 +122,6 @@ class DrillTest {
         assertThat(scene.notes).contains("Cannot record the drill in the repository: read-only.");
 
         scene.repository.put(DrillRecord.OBJECT, out -> out.write(new byte[100]));
-        assertThat(StatusReport.of(scene.catalog()).drill()).isNull();
+        assertThat(StatusReport.of(scene.open()).drill()).isNull();
     }
 }

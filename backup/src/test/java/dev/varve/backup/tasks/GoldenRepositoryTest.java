@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.ClusterCatalog;
 import dev.varve.backup.catalog.Period;
 import dev.varve.backup.catalog.PieceStream;
 import dev.varve.backup.catalog.StoredPiece;
@@ -185,7 +186,7 @@ class GoldenRepositoryTest {
                         .forEach(entry -> lines.add("  " + entry));
             }
         }
-        new ChangeSearch(catalog, change -> true, ProgressListener.NONE)
+        new ChangeSearch(ClusterCatalog.read(catalog.repository()), change -> true, ProgressListener.NONE)
                 .between(
                         Instant.MIN,
                         Instant.MAX,

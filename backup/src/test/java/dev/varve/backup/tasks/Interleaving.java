@@ -100,7 +100,7 @@ final class Interleaving {
 
     /** No lock with a time limit protects a single request that hangs for longer than that limit. */
     boolean mayStall() {
-        return actors.stream().noneMatch(each -> each.call.matches("(put backups|put varve|delete).*"));
+        return actors.stream().noneMatch(each -> each.call.matches("(put (shards/\\d+/)?backups|put varve|delete).*"));
     }
 
     /** Runs all commands to their ends, and returns their failures. */

@@ -3,6 +3,7 @@ package dev.varve.backup.tasks;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.ClusterCatalog;
 import dev.varve.backup.catalog.Period;
 import dev.varve.backup.catalog.PieceGroup;
 import dev.varve.backup.format.Backup;
@@ -60,7 +61,7 @@ class LongArchiveTest {
 
             Instant last = period.to().minusSeconds(15);
             List<Long> found = new ArrayList<>();
-            new ChangeSearch(catalog, change -> true, ProgressListener.NONE)
+            new ChangeSearch(ClusterCatalog.read(catalog.repository()), change -> true, ProgressListener.NONE)
                     .around(last, 1, Duration.ZERO, change -> found.add(change.revision()));
             assertThat(found).containsExactly(PIECES - 2, PIECES - 1);
             assertThat(Prune.preview(repository, Duration.ofDays(30), scene.context())

@@ -3,6 +3,7 @@ package dev.varve.backup.tasks;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.backup.catalog.ClusterCatalog;
 import dev.varve.backup.catalog.Period;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupException;
@@ -316,7 +317,7 @@ public abstract class RepositoryContract {
         assertThat(Times.ofMicros(period.backups().getFirst().clusterMicros())).isAfter(ahead);
         assertThat(period.to()).isBetween(scene.clock.instant().minusSeconds(1), scene.clock.instant());
         List<ArchivedChange> changes = new ArrayList<>();
-        new ChangeSearch(scene.catalog(), change -> true, ProgressListener.NONE)
+        new ChangeSearch(ClusterCatalog.read(scene.open()), change -> true, ProgressListener.NONE)
                 .between(Instant.MIN, Instant.MAX, changes::add);
         assertThat(changes).hasSizeGreaterThanOrEqualTo(12).allSatisfy(change -> {
             Instant written = scene.server.timeOf(change.revision());

@@ -93,11 +93,11 @@ class RepositoryDamageTest {
         assertThat(scene.verify().passed()).isFalse();
         assertThat(statusLater().damagedObjects()).isOne();
         assertThat(prune().kept()).isEqualTo(backups);
-        assertThat(StatusReport.of(scene.catalog()).damagedObjects()).isOne();
+        assertThat(StatusReport.of(scene.open()).damagedObjects()).isOne();
 
         scene.clock.advance(Duration.ofHours(2));
         assertThat(prune().kept()).containsExactly(backups.getLast());
-        assertThat(StatusReport.of(scene.catalog()).damagedObjects()).isZero();
+        assertThat(StatusReport.of(scene.open()).damagedObjects()).isZero();
         assertThat(scene.verify().passed()).isTrue();
     }
 

@@ -39,6 +39,27 @@ class RepositoryModelTest {
         Seeds.forEach(getClass(), "theRulesHoldForMoreSeeds", 10, RepositoryModelTest::run);
     }
 
+    @Test
+    void withShardsEachPeriodRestoresAndReportedRevisionsStay() {
+        Seeds.forEach(
+                getClass(),
+                "withShardsEachPeriodRestoresAndReportedRevisionsStay",
+                1,
+                seed -> runWithShards(seed, 1_000));
+    }
+
+    @Test
+    @Tag("proof")
+    void theRulesOfShardsHoldForMoreSeeds() {
+        Seeds.forEach(getClass(), "theRulesOfShardsHoldForMoreSeeds", 5, seed -> runWithShards(seed, 4_000));
+    }
+
+    private static void runWithShards(long seed, int steps) throws IOException {
+        try (ShardedSimulation simulation = new ShardedSimulation(seed)) {
+            simulation.run(steps);
+        }
+    }
+
     private static List<String> run(long seed) throws IOException {
         try (RepositorySimulation simulation = new RepositorySimulation(seed)) {
             return simulation.run();

@@ -225,7 +225,9 @@ class RepositorySafetyTest {
                 try {
                     var _ = prune();
                 } catch (IOException e) {
-                    assertThat(e).hasMessageFindingMatch("does not (find it|list an object)|A backup is running");
+                    assertThat(e)
+                            .hasMessageFindingMatch(
+                                    "does not (find it|list an object)|A backup is running|has deleted nothing");
                 }
                 bucket.strikes = each -> false;
                 assertThat(scene.open().backupNames()).isEqualTo(backups);
@@ -273,14 +275,14 @@ class RepositorySafetyTest {
         Instant before = scene.clock.instant();
         Backup wrong = createWithClockOff(days);
         scene.assertRestoresLatest();
-        assertThat(StatusReport.of(scene.catalog()).backup()).isBetween(before, scene.clock.instant());
+        assertThat(StatusReport.of(scene.open()).backup()).isBetween(before, scene.clock.instant());
         assertThat(prune().kept()).containsExactly(first, wrong);
         assertThatThrownBy(() -> Scene.restored(scene.open(), new Moment.AtTime(before.minus(HOUR))))
                 .hasMessageContaining("The nearest possible moment");
 
         Backup last = writeAndCreate();
         scene.assertRestoresLatest();
-        assertThat(StatusReport.of(scene.catalog()).backup()).isEqualTo(last.time());
+        assertThat(StatusReport.of(scene.open()).backup()).isEqualTo(last.time());
         scene.clock.advance(HOUR.multipliedBy(2));
         assertThat(prune().kept()).containsExactly(last);
     }

@@ -1,6 +1,5 @@
 package dev.varve.cli.backup;
 
-import dev.varve.backup.catalog.Catalog;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
@@ -130,10 +129,10 @@ final class BackupCreateCommand implements Callable<Integer> {
             console.println(backup.name().toString());
         } else {
             console.println("backup    " + backup.name());
-            console.println("time      " + Times.show(backup.time()) + ", revision " + backup.revision());
-            console.println("from      " + Reports.text(backup.node()) + " (" + Reports.text(backup.address()) + ")");
-            console.println(
-                    "size      " + Sizes.show(backup.sizeBytes()) + " in " + Reports.count(backup.fileCount(), "file"));
+            console.println("time      " + Times.show(backup.time()) + ", revision " + backup.clusterRevision());
+            console.println("from      " + Reports.origin(backup) + " (" + Reports.text(backup.address()) + ")");
+            console.println("size      " + Sizes.show(backup.clusterSizeBytes()) + " in "
+                    + Reports.count(backup.clusterFileCount(), "file"));
             console.println("copied    " + Sizes.show(result.copiedBytes()) + " in "
                     + Reports.count(result.copiedFiles(), "file") + ", in " + Reports.length(took));
         }
@@ -144,7 +143,7 @@ final class BackupCreateCommand implements Callable<Integer> {
     private void report(BackupCreation.Result result, Sources sources) {
         try {
             if (data == null) {
-                StatusReport.send(StatusReport.of(Catalog.read(result.repository())), sources.all());
+                StatusReport.send(StatusReport.of(result.repository()), sources.all());
             }
         } catch (IOException e) {
             console.say("Warning: the server's metrics do not show this backup: " + ErrorMessage.of(e));

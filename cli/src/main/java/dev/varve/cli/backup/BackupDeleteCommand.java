@@ -1,6 +1,6 @@
 package dev.varve.cli.backup;
 
-import dev.varve.backup.catalog.Period;
+import dev.varve.backup.catalog.Moments;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.repository.OpenRepository;
@@ -57,7 +57,7 @@ final class BackupDeleteCommand implements Callable<Integer> {
             throw new Usage("'" + backup + "' is not the name of a backup. 'varve backup list' shows the names.");
         }
         Environment environment = Environment.system();
-        List<Period> periods;
+        List<Moments> periods;
         try (Repository repository = location.repository(console, environment);
                 var _ = new Interruptible(console, "Interrupted. 'varve backup list' shows the backups that remain.");
                 TaskProgress progress = new TaskProgress(console)) {

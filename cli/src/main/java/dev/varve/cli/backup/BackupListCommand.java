@@ -1,8 +1,9 @@
 package dev.varve.cli.backup;
 
 import dev.varve.backup.catalog.Catalog;
-import dev.varve.backup.catalog.PieceGroup;
+import dev.varve.backup.catalog.ClusterCatalog;
 import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
 import dev.varve.backup.source.BackupStatus;
@@ -51,16 +52,18 @@ final class BackupListCommand implements Callable<Integer> {
     public Integer call() throws IOException {
         Environment environment = Environment.system();
         try (Repository repository = location.repository(console, environment)) {
-            Catalog catalog = Catalog.read(OpenRepository.open(repository, location.cipher(console, environment)));
-            Set<String> damaged = DamageRecord.read(repository);
+            ClusterCatalog cluster =
+                    ClusterCatalog.read(OpenRepository.open(repository, location.cipher(console, environment)));
+            Catalog catalog = cluster.root();
+            Set<String> damaged = DamageRecord.readAll(catalog.repository());
             if (output.format() == OutputFormat.RAW) {
                 for (Backup backup : catalog.backups()) {
                     console.println(backup.name().toString());
                 }
             } else {
-                long sizeBytes = sizeBytes(catalog);
+                long sizeBytes = sizeBytes(cluster);
                 Instant verified = Verification.lastTime(repository);
-                Restorable restorable = Restorable.of(catalog, damaged);
+                Restorable restorable = Restorable.of(cluster, damaged);
                 BackupStatus.Drill drill = Drill.last(catalog.repository());
                 if (output.format() == OutputFormat.JSON) {
                     printJson(catalog, restorable, sizeBytes, verified, drill);
@@ -74,22 +77,25 @@ final class BackupListCommand implements Callable<Integer> {
                     printDrill(drill, environment.wallClock().instant());
                 }
             }
-            catalog.damage().forEach(damage -> console.say(damage.getMessage() + " Run 'varve backup verify'."));
+            List<DamagedObjectException> found = new ArrayList<>(cluster.damage());
+            found.addAll(cluster.incomplete().values());
+            found.forEach(damage -> console.say(damage.getMessage() + " Run 'varve backup verify'."));
             if (!damaged.isEmpty()) {
                 console.say("The last verification found damage. Run 'varve backup create', and verify again.");
             }
-            return catalog.damage().isEmpty() && damaged.isEmpty() ? ExitCode.OK : ExitCode.FAILED;
+            return found.isEmpty() && damaged.isEmpty() ? ExitCode.OK : ExitCode.FAILED;
         }
     }
 
-    private static long sizeBytes(Catalog catalog) throws IOException {
-        return catalog.repository().files().values().stream()
-                        .mapToLong(Long::longValue)
-                        .sum()
-                + catalog.periods().stream()
-                        .flatMap(period -> period.groups().stream())
-                        .mapToLong(PieceGroup::sizeBytes)
-                        .sum();
+    private static long sizeBytes(ClusterCatalog cluster) throws IOException {
+        long sum = 0;
+        for (Catalog group : cluster.groups()) {
+            sum += group.repository().files().values().stream()
+                            .mapToLong(Long::longValue)
+                            .sum()
+                    + group.pieceBytes();
+        }
+        return sum;
     }
 
     private void printDrill(BackupStatus.@Nullable Drill drill, Instant now) throws IOException {
@@ -148,8 +154,8 @@ final class BackupListCommand implements Callable<Integer> {
             rows.add(List.of(
                     backup.name().toString(),
                     Reports.age(backup.time(), now),
-                    Reports.text(backup.node()),
-                    Sizes.show(backup.sizeBytes()),
+                    Reports.origin(backup),
+                    Sizes.show(backup.clusterSizeBytes()),
                     restorable.spoiled().contains(backup.name()) ? "spoiled" : ""));
         }
         console.println("");

@@ -1,6 +1,6 @@
 package dev.varve.cli.backup;
 
-import dev.varve.backup.catalog.Catalog;
+import dev.varve.backup.catalog.ClusterCatalog;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.repository.OpenRepository;
@@ -106,7 +106,8 @@ final class BackupLogCommand implements Callable<Integer> {
         Predicate<ArchivedChange> filter = change -> isWanted(change.kind()) && change.touches(range);
         try (Repository repository = location.repository(console, environment);
                 TaskProgress progress = TaskProgress.withoutBar(console)) {
-            Catalog catalog = Catalog.read(OpenRepository.open(repository, location.cipher(console, environment)));
+            ClusterCatalog catalog =
+                    ClusterCatalog.read(OpenRepository.open(repository, location.cipher(console, environment)));
             catalog.damage().forEach(damage -> console.say(damage.getMessage() + " Changes may be missing."));
             ChangeSearch search = new ChangeSearch(catalog, filter, progress);
             if (center == null) {
@@ -116,8 +117,7 @@ final class BackupLogCommand implements Callable<Integer> {
             }
             if (printed == 0) {
                 console.say(
-                        catalog.periods().stream()
-                                        .allMatch(period -> period.groups().isEmpty())
+                        !search.hasArchive()
                                 ? "The repository has no archived writes. 'varve backup run' archives them."
                                 : "No archived change matches. 'varve backup list' shows the archived periods.");
             }

@@ -1,6 +1,5 @@
 package dev.varve.cli.backup;
 
-import dev.varve.backup.catalog.Catalog;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
@@ -45,8 +44,7 @@ final class BackupReportCommand implements Callable<Integer> {
         Environment environment = Environment.system();
         BackupStatus status;
         try (Repository repository = location.repository(console, environment)) {
-            status = StatusReport.of(
-                    Catalog.read(OpenRepository.open(repository, location.cipher(console, environment))));
+            status = StatusReport.of(OpenRepository.open(repository, location.cipher(console, environment)));
             send(status, location.label(repository, console), connection);
         }
         console.println("Reported " + Reports.count(status.backups().size(), "backup") + " and "

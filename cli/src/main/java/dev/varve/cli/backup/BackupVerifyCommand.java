@@ -1,6 +1,5 @@
 package dev.varve.cli.backup;
 
-import dev.varve.backup.catalog.Catalog;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.PieceName;
@@ -120,9 +119,7 @@ final class BackupVerifyCommand implements Callable<Integer> {
         }
         try {
             BackupReportCommand.send(
-                    StatusReport.of(Catalog.read(open)).withDrill(drill),
-                    location.label(open.objects(), console),
-                    connection);
+                    StatusReport.of(open).withDrill(drill), location.label(open.objects(), console), connection);
             console.say("Reported the drill to the servers.");
         } catch (IOException | Failure | VarveException e) {
             console.say("Warning: the servers were not told of the drill. " + ErrorMessage.of(e));
@@ -188,7 +185,7 @@ final class BackupVerifyCommand implements Callable<Integer> {
             json.writeNumberProperty("objects", result.objects());
             json.writeNumberProperty("storedBytes", result.sizeBytes());
             Reports.writeObjects(json, "damage", result.damage(), (fields, damage) -> {
-                fields.writeStringProperty("object", damage.object());
+                fields.writeStringProperty("object", damage.path());
                 fields.writeBooleanProperty("missing", damage.isMissing());
                 fields.writeStringProperty("message", damage.getMessage());
             });

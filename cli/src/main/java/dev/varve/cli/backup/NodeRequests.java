@@ -19,6 +19,7 @@ import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.UnexpectedAnswerException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.URI;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -72,7 +73,7 @@ final class NodeRequests implements AutoCloseable {
         } catch (RefusedException e) {
             throw refusal(e);
         } catch (VarveException e) {
-            throw new UnavailableException(trouble(e), e);
+            throw new UnavailableException(reason(e), trouble(e), e);
         } catch (UnexpectedAnswerException | JacksonException e) {
             throw new BackupException(
                     "The answer of " + url + " cannot be read. Check that the URL is that of a Varve server.", e);
@@ -149,6 +150,25 @@ final class NodeRequests implements AutoCloseable {
         // A proxy may answer 404 or 408 while the server restarts.
         boolean passes = refusal.status() >= 500 || refusal.status() == 404 || refusal.status() == 408;
         return passes ? new UnavailableException(message, refusal) : new BackupException(message, refusal);
+    }
+
+    private static UnavailableException.Reason reason(VarveException failure) {
+        return switch (failure) {
+            case UnreachableException _, OutcomeUnknownException _ -> UnavailableException.Reason.SILENT;
+            case OverloadedException e
+            when e.code().equals(ErrorCode.NOT_LEADER.code()) -> UnavailableException.Reason.NO_REPLICA;
+            default -> UnavailableException.Reason.OTHER;
+        };
+    }
+
+    /** True if a failure may mean that the cluster has shards, and the request has named none. */
+    static boolean lacksShard(BackupException failure) {
+        return failure.getCause() instanceof RefusedException refusal && is(refusal, ErrorCode.INVALID_ARGUMENT);
+    }
+
+    /** Returns the requests to another node, which has the same scheme and credentials. */
+    NodeRequests to(String hostAndPort) {
+        return new NodeRequests(connection, URI.create(url).getScheme() + "://" + hostAndPort);
     }
 
     private String trouble(VarveException failure) {

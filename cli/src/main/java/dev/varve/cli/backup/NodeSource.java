@@ -16,6 +16,7 @@ import dev.varve.client.VarveClient;
 import dev.varve.protocol.BackupHold;
 import dev.varve.protocol.BackupLog;
 import dev.varve.protocol.BackupProgress;
+import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.RepositoryStatus;
@@ -40,7 +41,9 @@ import java.util.Base64;
 import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -57,8 +60,14 @@ public final class NodeSource implements BackupSource {
     private final String holdTarget;
     private final String logTimeout;
 
-    /** True if the last request for the log got only a part of it. */
-    private final AtomicBoolean hasMoreLog = new AtomicBoolean();
+    /** The groups whose last request for the log got only a part of it. */
+    private final Set<Integer> hasMoreLog = ConcurrentHashMap.newKeySet();
+
+    /** The other nodes of the cluster by their addresses, once they are needed. */
+    private final Map<String, NodeSource> members = new ConcurrentHashMap<>();
+
+    /** True once requests name the root. Older servers refuse that, and a cluster with shards requires it. */
+    private volatile boolean namesRoot;
 
     /** Null if the reports name no repository. */
     private final @Nullable RepositoryLabel label;
@@ -76,6 +85,13 @@ public final class NodeSource implements BackupSource {
         this.holdTarget = Routes.BACKUP_HOLDS + "?" + QueryParameters.STALE + "=" + stale + "&"
                 + QueryParameters.BYTES_PER_SECOND + "=" + bytesPerSecond + timeout(ofNode);
         this.logTimeout = timeout(Collections.min(List.of(ofNode, LOG_TIMEOUT)));
+    }
+
+    private NodeSource(NodeRequests node, NodeSource like) {
+        this.label = null;
+        this.node = node;
+        this.holdTarget = like.holdTarget;
+        this.logTimeout = like.logTimeout;
     }
 
     private static String timeout(Duration timeout) {
@@ -120,10 +136,65 @@ public final class NodeSource implements BackupSource {
         return node.url();
     }
 
+    private interface Request<T> {
+        /** @param group the query parameter that names the group, or nothing */
+        T send(String group) throws IOException;
+    }
+
+    private <T> T send(int shard, Request<T> request) throws IOException {
+        String group = "&" + QueryParameters.SHARD + "=" + shard;
+        if (shard != 0 || namesRoot) {
+            try {
+                return request.send(group);
+            } catch (BackupException e) {
+                namesRoot = false; // Another server may have taken the address.
+                throw e;
+            } catch (UnavailableException e) {
+                throw shard != 0 && e.reason() == UnavailableException.Reason.NO_REPLICA
+                        ? new UnavailableException(e.reason(), address() + " has no replica, or does not lead it.", e)
+                        : e;
+            }
+        }
+        try {
+            return request.send("");
+        } catch (BackupException e) {
+            if (!NodeRequests.lacksShard(e)) {
+                throw e;
+            }
+            namesRoot = true;
+            return request.send(group);
+        }
+    }
+
+    @Override
+    public List<BackupSource> members() throws IOException {
+        ClusterStatus status = node.send(client -> ClusterStatus.parse(
+                client.document("GET", Routes.CLUSTER, null, null).text()));
+        List<BackupSource> found = new ArrayList<>();
+        for (ClusterStatus.Member member : status.members()) {
+            String http = member.http();
+            try {
+                if (http != null && !member.name().equals(status.node())) {
+                    found.add(members.computeIfAbsent(http, _ -> new NodeSource(node.to(http), this)));
+                }
+            } catch (Usage | IllegalArgumentException e) {
+                // No client can use that address, so --url must name the node.
+            }
+        }
+        return found;
+    }
+
     @Override
     public Hold hold() throws IOException {
-        BackupHold answer = node.send(client ->
-                BackupHold.parse(client.document("POST", holdTarget, null, null).text()));
+        return hold(0);
+    }
+
+    @Override
+    public Hold hold(int shard) throws IOException {
+        BackupHold answer = send(
+                shard,
+                group -> node.send(client -> BackupHold.parse(
+                        client.document("POST", holdTarget + group, null, null).text())));
         try {
             List<BackupFile> files = answer.files().stream()
                     .map(file -> new BackupFile(
@@ -134,7 +205,13 @@ public final class NodeSource implements BackupSource {
                             file.modifiedMicros()))
                     .toList();
             return new NodeHold(
-                    node, target(answer), manifest(answer), files, answer.wallMicros(), answer.clusterMicros());
+                    node,
+                    target(answer),
+                    manifest(answer),
+                    files,
+                    answer.wallMicros(),
+                    answer.clusterMicros(),
+                    answer.shards());
         } catch (IOException | IllegalArgumentException | IndexOutOfBoundsException e) {
             BackupException failure = new BackupException(
                     "The checkpoint of " + address() + " cannot be read: " + e.getMessage()
@@ -171,11 +248,23 @@ public final class NodeSource implements BackupSource {
 
     @Override
     public LogAnswer log(long afterIndex) throws IOException {
+        return log(0, afterIndex, false);
+    }
+
+    @Override
+    public LogAnswer log(int shard, long afterIndex, boolean raise) throws IOException {
         String target = Routes.BACKUP_LOG + "?" + QueryParameters.FROM + "=" + afterIndex + logTimeout;
-        InputStream body = node.readLog(target, hasMoreLog.getAndSet(false));
+        boolean large = hasMoreLog.remove(shard);
+        InputStream body = send(
+                shard,
+                group -> node.readLog(
+                        target + group + (raise && !group.isEmpty() ? "&" + QueryParameters.RAISE + "=true" : ""),
+                        large));
         try (body) {
             LogAnswer answer = answer(new BackupLog.Reader(body));
-            hasMoreLog.set(!answer.complete());
+            if (!answer.complete()) {
+                hasMoreLog.add(shard);
+            }
             return answer;
         } catch (UnsupportedVersionException e) {
             throw new BackupException(String.valueOf(e.getMessage()), e);
@@ -266,6 +355,7 @@ public final class NodeSource implements BackupSource {
 
     @Override
     public void close() {
+        members.values().forEach(NodeSource::close);
         node.close();
     }
 
@@ -275,8 +365,14 @@ public final class NodeSource implements BackupSource {
             ManifestState state,
             List<BackupFile> files,
             long wallMicros,
-            long clusterMicros)
+            long clusterMicros,
+            List<Integer> shards)
             implements Hold {
+
+        @Override
+        public void renew() throws IOException {
+            node.send(client -> client.document("PUT", target, null, null));
+        }
 
         @Override
         public InputStream read(BackupFile file, long offset) throws IOException {

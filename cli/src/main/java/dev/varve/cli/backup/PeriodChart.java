@@ -1,6 +1,6 @@
 package dev.varve.cli.backup;
 
-import dev.varve.backup.catalog.Period;
+import dev.varve.backup.catalog.Moments;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Times;
@@ -23,8 +23,11 @@ final class PeriodChart {
     private final Instant from;
     private final Instant to;
 
-    private PeriodChart(List<Period> periods) {
-        from = periods.stream().map(Period::from).min(Comparator.naturalOrder()).orElseThrow();
+    private PeriodChart(List<Moments> periods) {
+        from = periods.stream()
+                .map(Moments::from)
+                .min(Comparator.naturalOrder())
+                .orElseThrow();
         to = periods.stream()
                 .flatMap(period -> Stream.concat(
                         Stream.of(period.to()), period.backups().stream().map(Backup::time)))
@@ -33,14 +36,14 @@ final class PeriodChart {
     }
 
     /** Returns the lines of the chart; none if the periods have only one moment. */
-    static List<String> draw(List<Period> periods) {
+    static List<String> draw(List<Moments> periods) {
         PeriodChart chart = new PeriodChart(periods);
         if (chart.from.equals(chart.to)) {
             return List.of();
         }
-        Map<Long, List<Period>> incarnations = periods.stream()
-                .sorted(Comparator.comparing(Period::from))
-                .collect(Collectors.groupingBy(Period::incarnation, LinkedHashMap::new, Collectors.toList()));
+        Map<Long, List<Moments>> incarnations = periods.stream()
+                .sorted(Comparator.comparing(Moments::from))
+                .collect(Collectors.groupingBy(Moments::incarnation, LinkedHashMap::new, Collectors.toList()));
         List<String> lines = new ArrayList<>();
         incarnations.forEach((id, own) -> lines.add(BackupName.incarnationText(id) + "  " + chart.line(own)));
         String start = Times.show(chart.from);
@@ -51,15 +54,15 @@ final class PeriodChart {
         return lines;
     }
 
-    private String line(List<Period> periods) {
+    private String line(List<Moments> periods) {
         char[] line = new char[COLUMNS];
         Arrays.fill(line, ' ');
-        for (Period period : periods) {
+        for (Moments period : periods) {
             Arrays.fill(line, column(period.from()), column(period.to()) + 1, '=');
         }
         periods.forEach(period -> period.backups().forEach(backup -> line[column(backup.time())] = 'o'));
         Instant covered = periods.getFirst().to();
-        for (Period period : periods) {
+        for (Moments period : periods) {
             if (period.from().isAfter(covered)) {
                 drawGap(line, column(covered), column(period.from()));
             }

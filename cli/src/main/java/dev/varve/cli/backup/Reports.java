@@ -2,7 +2,7 @@ package dev.varve.cli.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.varve.backup.catalog.Period;
+import dev.varve.backup.catalog.Moments;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Times;
@@ -65,15 +65,18 @@ final class Reports {
         json.writeStringProperty("name", backup.name().toString());
         json.writeStringProperty("time", backup.time().toString());
         json.writeStringProperty("incarnation", BackupName.incarnationText(backup.incarnation()));
-        json.writeStringProperty("revision", BackupName.revisionText(backup.incarnation(), backup.revision()));
+        json.writeStringProperty("revision", BackupName.revisionText(backup.incarnation(), backup.clusterRevision()));
         json.writeStringProperty("node", backup.node());
         json.writeStringProperty("address", backup.address());
         json.writeNumberProperty("level", backup.level());
-        json.writeNumberProperty("files", backup.fileCount());
-        json.writeNumberProperty("bytes", backup.sizeBytes());
+        json.writeNumberProperty("files", backup.clusterFileCount());
+        json.writeNumberProperty("bytes", backup.clusterSizeBytes());
+        if (!backup.shards().isEmpty()) {
+            json.writeNumberProperty("shards", backup.shards().size());
+        }
     }
 
-    static void writeFields(JsonGenerator json, Period period) {
+    static void writeFields(JsonGenerator json, Moments period) {
         json.writeStringProperty("from", period.from().toString());
         json.writeStringProperty("to", period.to().toString());
         json.writeStringProperty("incarnation", BackupName.incarnationText(period.incarnation()));
@@ -92,10 +95,10 @@ final class Reports {
     }
 
     /** Prints periods with times that {@code varve restore --to} takes. */
-    static void printPeriods(Console console, List<Period> periods) throws IOException {
+    static void printPeriods(Console console, List<Moments> periods) throws IOException {
         List<List<String>> rows = new ArrayList<>();
         rows.add(List.of("RESTORABLE FROM", "TO", "LENGTH", "REVISIONS"));
-        for (Period period : periods) {
+        for (Moments period : periods) {
             boolean moment = period.from().equals(period.to());
             rows.add(List.of(
                     Times.show(period.from()),
@@ -121,6 +124,13 @@ final class Reports {
             }
             console.println(line.toString().stripTrailing());
         }
+    }
+
+    /** Says where a backup was made. The replicas of shards are on many nodes. */
+    static String origin(Backup backup) {
+        return backup.shards().isEmpty()
+                ? text(backup.node())
+                : count(backup.shards().size(), "shard");
     }
 
     /** Returns text of a repository without control characters. */

@@ -103,8 +103,8 @@ abstract sealed class ShardChange implements Callable<Integer> {
                 throw new Usage("--replicas is " + replicas + ", but must be 3 or 5.");
             }
             if (!preview) {
-                throw new Usage("Shards are a preview: backups end, and shards cannot be disabled again. To accept"
-                        + " that, add --preview. Nothing was changed.");
+                throw new Usage(
+                        "Shards are a preview, and cannot be disabled again. To accept that, add --preview. Nothing was changed.");
             }
             if (!yes && !console.canAsk()) {
                 throw new Usage("Cannot ask for confirmation, because standard input is not a terminal. To confirm, add"
@@ -117,8 +117,8 @@ abstract sealed class ShardChange implements Callable<Integer> {
             if (!shards.status().shards().isEmpty()) {
                 throw new Failure("The cluster has shards already. 'varve shards list' shows them.");
             }
-            console.say("Warning: backups end. A cluster with shards refuses 'varve backup create' and 'varve backup"
-                    + " run'. Earlier backups stay restorable.");
+            console.say(
+                    "Warning: a cluster with shards refuses 'varve backup' of versions before 0.4.0. Upgrade it first.");
             console.say("Warning: this cannot be undone, and versions before 0.4.0 cannot open the data afterwards.");
             if (!yes && !console.confirm("Enable shards?")) {
                 throw new Failure("Nothing was changed.");

@@ -2,6 +2,7 @@ package dev.varve.cli.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.backup.catalog.Moments;
 import dev.varve.backup.catalog.Period;
 import dev.varve.backup.catalog.PieceGroup;
 import dev.varve.backup.format.Backup;
@@ -43,7 +44,7 @@ class PeriodChartTest {
 
     @Test
     void eachIncarnationHasALineOnWhichEvenAShortGapShows() {
-        List<Period> periods =
+        List<Moments> periods =
                 List.of(period(1, 20, 0, 10), period(1, 30, 20.01), period(1, 45, 40), period(2, 71, 50));
         assertThat(PeriodChart.draw(periods))
                 .startsWith(

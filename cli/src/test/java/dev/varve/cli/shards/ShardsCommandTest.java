@@ -131,7 +131,7 @@ class ShardsCommandTest {
     void enablingNeedsThePreviewAndAYes() {
         lists.add(UNSHARDED);
         assertThat(shell.run("shards", "enable", "--yes")).isEqualTo(ExitCode.USAGE);
-        assertThat(shell.err()).contains("--preview", "backups end");
+        assertThat(shell.err()).contains("--preview", "cannot be disabled");
         assertThat(shell.run("shards", "enable", "--preview")).isEqualTo(ExitCode.USAGE);
         assertThat(shell.err()).contains("not a terminal", "--yes");
         assertThat(shell.run("shards", "enable", "--preview", "--yes", "--replicas=2"))
@@ -139,7 +139,7 @@ class ShardsCommandTest {
         shell.typed = "";
         assertThat(shell.input("\n".getBytes(UTF_8)).run("shards", "enable", "--preview"))
                 .isEqualTo(ExitCode.FAILED);
-        assertThat(shell.err()).contains("backups end", "cannot be undone", "[y/N]", "Nothing was changed");
+        assertThat(shell.err()).contains("'varve backup'", "cannot be undone", "[y/N]", "Nothing was changed");
         assertThat(changes).isEmpty();
 
         changeAnswer = job("enable", "flush", 0, null).toJson();

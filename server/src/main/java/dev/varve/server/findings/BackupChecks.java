@@ -69,21 +69,6 @@ public final class BackupChecks {
                 .toList();
     }
 
-    /** Returns the one finding of a cluster with shards. The other remedies need backups, which it refuses. */
-    static List<Finding> withShards(BackupOverview overview) {
-        boolean expected = !overview.repositories().isEmpty();
-        return List.of(new Finding(
-                "no-backup",
-                expected ? WARNING : NOTE,
-                null,
-                "The cluster has shards, and this version cannot back up shards."
-                        + (expected ? " Its repositories get no further writes, but stay restorable." : ""),
-                "Copy the keys with 'varve export'."
-                        + (expected
-                                ? " Stop 'varve backup run', and run 'varve backup drop NAME' for each repository."
-                                : "")));
-    }
-
     private List<Finding> check() {
         failures();
         Instant backup = status.progress().backup();

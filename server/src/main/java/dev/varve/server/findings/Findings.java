@@ -242,7 +242,7 @@ public final class Findings {
         found.addAll(ofNodes);
         found.addAll(NodeComparisons.clocks(nodes, asked, now));
         found.addAll(ClusterChecks.unchecked(status, missing));
-        found.addAll(status.sharded() ? BackupChecks.withShards(progress) : BackupChecks.check(progress, now));
+        found.addAll(BackupChecks.check(progress, now));
         return new FindingsReport(
                 found.stream()
                         .distinct()

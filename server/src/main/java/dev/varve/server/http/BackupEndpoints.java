@@ -31,11 +31,18 @@ final class BackupEndpoints {
 
     static final List<Endpoint> ENDPOINTS = List.of(
             change(Routes.BACKUP_HOLDS, "POST", BodyRule.NONE, BackupEndpoints::hold)
-                    .only(QueryParameters.STALE, QueryParameters.BYTES_PER_SECOND, QueryParameters.TIMEOUT),
+                    .only(
+                            QueryParameters.SHARD,
+                            QueryParameters.STALE,
+                            QueryParameters.BYTES_PER_SECOND,
+                            QueryParameters.TIMEOUT),
+            change(Routes.BACKUP_HOLD, "PUT", BodyRule.NONE, BackupEndpoints::renew)
+                    .only(QueryParameters.TIMEOUT),
             change(Routes.BACKUP_HOLD, "DELETE", BodyRule.NONE, BackupEndpoints::release)
                     .only(QueryParameters.TIMEOUT),
             read(Routes.BACKUP_FILE, BackupEndpoints::file).only(QueryParameters.OFFSET, QueryParameters.TIMEOUT),
-            read(Routes.BACKUP_LOG, BackupEndpoints::log).only(QueryParameters.FROM, QueryParameters.TIMEOUT),
+            read(Routes.BACKUP_LOG, BackupEndpoints::log)
+                    .only(QueryParameters.SHARD, QueryParameters.FROM, QueryParameters.RAISE, QueryParameters.TIMEOUT),
             Endpoint.read(Routes.BACKUP_STATUS, Permission.MONITOR, OperationKind.OTHER, BackupEndpoints::progress)
                     .only(QueryParameters.NODES, QueryParameters.TIMEOUT),
             change(Routes.BACKUP_STATUS, "PUT", BodyRule.DOCUMENT, parameters -> BackupEndpoints::report)
@@ -58,6 +65,7 @@ final class BackupEndpoints {
     }
 
     private static Endpoint.Handler hold(Parameters parameters) {
+        Integer shard = shard(parameters);
         boolean stale = parameters.flag(QueryParameters.STALE);
         long rate = rate(parameters.optionalText(QueryParameters.BYTES_PER_SECOND));
         return (connection, request, body) -> {
@@ -65,7 +73,7 @@ final class BackupEndpoints {
             await(
                     connection,
                     request,
-                    backups.hold(request.caller(), stale, rate, request.deadlineNanos()),
+                    backups.hold(request.caller(), shard, stale, rate, request.deadlineNanos()),
                     hold -> {
                         byte[] json = AnswerWriter.utf8(hold.toJson()); // Some MiB for a large store.
                         connection.keys().stream(
@@ -78,6 +86,21 @@ final class BackupEndpoints {
                     unwanted -> {
                         var _ = backups.release(request.caller(), unwanted.id());
                     });
+        };
+    }
+
+    private static @Nullable Integer shard(Parameters parameters) {
+        String text = parameters.optionalText(QueryParameters.SHARD);
+        return text == null
+                ? null
+                : Integer.valueOf((int) Math.min(position(QueryParameters.SHARD, text), Integer.MAX_VALUE));
+    }
+
+    private static Endpoint.Handler renew(Parameters parameters) {
+        String id = parameters.variable(0);
+        return (connection, request, body) -> {
+            backups(connection).renew(request.caller(), id);
+            connection.noContent(request);
         };
     }
 
@@ -114,11 +137,13 @@ final class BackupEndpoints {
     }
 
     private static Endpoint.Handler log(Parameters parameters) {
+        Integer shard = shard(parameters);
+        boolean raise = parameters.flag(QueryParameters.RAISE);
         long from = position(QueryParameters.FROM, parameters.text(QueryParameters.FROM));
         return (connection, request, body) -> await(
                 connection,
                 request,
-                backups(connection).log(request.caller(), from, request.deadlineNanos()),
+                backups(connection).log(request.caller(), shard, from, raise, request.deadlineNanos()),
                 entries -> download(connection, request, entries),
                 unwanted -> {});
     }

@@ -243,8 +243,7 @@ final class Problems {
                 new Problem(
                         ErrorCode.INVALID_ARGUMENT,
                         sentence(failure),
-                        "Earlier backups stay restorable. Copy the keys with 'varve export'; see \"Backups end\" in"
-                                + " docs/operations/shards.md.");
+                        "Use 'varve backup' of the server's version. Earlier backups stay restorable.");
             case CORRUPTION ->
                 new Problem(
                         ErrorCode.CORRUPTION,

@@ -107,6 +107,7 @@ class EndpointsTest {
                         entry("GET /v1/admin/damage", Permission.MONITOR),
                         entry("HEAD /v1/admin/damage", Permission.MONITOR),
                         entry("POST /v1/backup/holds", Permission.BACKUP),
+                        entry("PUT /v1/backup/holds/{id}", Permission.BACKUP),
                         entry("DELETE /v1/backup/holds/{id}", Permission.BACKUP),
                         entry("GET /v1/backup/holds/{id}/{id}", Permission.BACKUP),
                         entry("HEAD /v1/backup/holds/{id}/{id}", Permission.BACKUP),

@@ -60,7 +60,7 @@ public final class ShardControl {
         return shards.admin().list().thenApply(list -> of(list).shownIf(caller.current()::mayReadUnder));
     }
 
-    /** Enables shards, if the caller accepts a preview. Otherwise one stray request could end the backups. */
+    /** Enables shards, if the caller accepts a preview. Otherwise one stray request could do that for good. */
     public CompletableFuture<ShardJob> enable(
             Caller caller, int replicas, boolean preview, boolean paused, long deadlineNanos) {
         caller.require(Permission.ADMIN);
@@ -71,7 +71,7 @@ public final class ShardControl {
                 preview
                         ? shards.admin().enable(replicas, paused, caller.sender(), deadlineNanos)
                         : invalid(
-                                "shards are a preview, end the backups, and cannot be disabled again",
+                                "shards are a preview, and cannot be disabled again",
                                 "To accept that, add preview=true"));
     }
 

@@ -18,15 +18,21 @@ final class ArchiveLog {
      *
      * @param from the last entry that the archive has
      * @param wallMicros a time before which all acknowledged writes have been applied to the store
+     * @param named false if the client expects a store with all keys
      */
-    static BackupBody read(Store store, String user, long from, long wallMicros) {
+    static BackupBody read(Store store, String user, long from, long wallMicros, boolean named) {
         StateMachine state = store.state();
         long aheadMicros = state.log().clock().micros() - state.environment().wallMicros();
         try {
             DurableEntries entries = state.durableEntries();
-            Failures.requireUnsharded(state);
+            if (!named) {
+                Failures.requireUnsharded(state);
+            }
             long index = Math.min(from, entries.lastIndex());
             ArchiveRetention.Mark mark = entries.mark(index);
+            if (mark == null && state.shard() != 0 && index < entries.lastIndex()) {
+                mark = new ArchiveRetention.Mark(index, 0, 0); // The entry of a split is only in the parent's log.
+            }
             if (mark == null || (index < entries.lastIndex() && entries.sizeBytes(index + 1) < 0)) {
                 ArchiveRetention.Mark end = entries.mark(entries.lastIndex());
                 if (end != null) {

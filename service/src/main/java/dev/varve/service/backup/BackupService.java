@@ -3,14 +3,18 @@ package dev.varve.service.backup;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.commands.Consistency;
+import dev.varve.commands.ShardLeader;
+import dev.varve.commands.shards.ShardRequest;
 import dev.varve.protocol.BackupHold;
 import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.BackupProgress;
 import dev.varve.protocol.NodeReports.Missing;
 import dev.varve.protocol.RepositoryStatus;
 import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.ShardReplica;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
@@ -19,11 +23,13 @@ import dev.varve.service.ServiceException;
 import dev.varve.service.ServiceException.Kind;
 import dev.varve.service.admin.Questions;
 import dev.varve.service.journal.Journal;
+import dev.varve.sharding.Shards;
 import dev.varve.storage.io.Environment;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Gives files and log entries to {@code varve backup}. No call blocks. A call throws a {@link ServiceException} if a
@@ -55,23 +61,45 @@ public final class BackupService {
     /**
      * Makes a checkpoint with all acknowledged writes, and holds its files.
      *
+     * @param shard the group; null if the client expects a store with all keys
      * @param stale true to take what this node has, without asking the leader
      * @param bytesPerSecond the highest rate for the files; 0 for no limit
      */
-    public CompletableFuture<BackupHold> hold(Caller caller, boolean stale, long bytesPerSecond, long deadlineNanos) {
-        requireBackups(caller);
-        Supplier<BackupHold> hold = () -> holds.add(served.replica().store().state(), rate.pace(bytesPerSecond));
+    public CompletableFuture<BackupHold> hold(
+            Caller caller, @Nullable Integer shard, boolean stale, long bytesPerSecond, long deadlineNanos) {
+        Replica replica = replica(caller, shard);
+        Supplier<BackupHold> hold = () -> holds.add(
+                replica.store().state(), rate.pace(bytesPerSecond), shard == null ? null : () -> shards(replica));
         CompletableFuture<BackupHold> audited = new CompletableFuture<>();
-        var _ = (stale ? onPool(hold) : whenCurrent(deadlineNanos, hold)).whenComplete((made, failure) -> {
+        var _ = (stale ? onPool(hold) : whenCurrent(replica, deadlineNanos, hold)).whenComplete((made, failure) -> {
             audit.done(caller, "backup-hold", made == null ? "" : made.id(), (ServiceException) failure);
             var _ = made == null ? audited.completeExceptionally(failure) : audited.complete(made);
         });
         return audited;
     }
 
+    /** Returns the shards that this node knows, with all children of a replica. */
+    private List<Integer> shards(Replica replica) {
+        Shards shards = Shards.of(served);
+        if (replica instanceof ShardReplica group && group.store().state().isSharded()) {
+            shards.learn(group.shardView().descriptor());
+        }
+        return shards.isSharded()
+                ? shards.map().shards().stream()
+                        .map(shard -> shard.descriptor().id())
+                        .toList()
+                : List.of();
+    }
+
+    /** Keeps a hold for another five minutes, while the files of other groups are copied. */
+    public void renew(Caller caller, String hold) {
+        caller.require(Permission.BACKUP);
+        holds.renew(hold);
+    }
+
     /** Returns a file of a hold from an offset on. */
     public BackupBody file(Caller caller, String hold, String file, long offset) {
-        requireBackups(caller);
+        caller.require(Permission.BACKUP);
         return holds.open(hold, file, offset);
     }
 
@@ -88,34 +116,58 @@ public final class BackupService {
      * Returns the entries after an index that are applied and fsynced. Only the leader answers, because only its
      * cluster time is exact. The linearizable read shows that it still leads, and that it has applied what earlier
      * leaders have acknowledged.
+     *
+     * @param shard the group; null if the client expects a store with all keys
+     * @param raise true to lift the revision to the present cluster time first, if the cluster has shards
      */
-    public CompletableFuture<BackupBody> log(Caller caller, long from, long deadlineNanos) {
-        requireBackups(caller);
-        requireLeader();
+    public CompletableFuture<BackupBody> log(
+            Caller caller, @Nullable Integer shard, long from, boolean raise, long deadlineNanos) {
+        Replica replica = replica(caller, shard);
+        requireLeader(replica);
         long wallMicros = environment.wallMicros();
-        return whenCurrent(deadlineNanos, () -> {
-            requireLeader();
-            return ArchiveLog.read(served.replica().store(), caller.name(), from, wallMicros);
+        CompletableFuture<BackupBody> result = new CompletableFuture<>();
+        Runnable read = () -> whenCurrent(replica, deadlineNanos, result, () -> {
+            requireLeader(replica);
+            return ArchiveLog.read(replica.store(), caller.name(), from, wallMicros, shard != null);
         });
+        ShardLeader leader = raise
+                        && replica instanceof ShardReplica group
+                        && group.shardView().descriptor().isSharded()
+                ? group.requests().shardLeader()
+                : null;
+        if (leader == null) {
+            read.run();
+        } else { // The entries show whether the raise has failed.
+            leader.handle(new ShardRequest.Raise(0), _ -> read.run());
+        }
+        return result;
     }
 
-    /** Reports and releases stay possible with shards, so that the operator learns why the backups fail. */
-    private void requireBackups(Caller caller) {
+    private Replica replica(Caller caller, @Nullable Integer shard) {
         caller.require(Permission.BACKUP);
         ShardHost host = served.shards();
-        if (host != null && host.isSharded()) {
+        if (shard == null && host != null && host.isSharded()) {
             throw Failures.sharded();
         }
+        if (shard == null || shard == 0) {
+            return served.replica();
+        }
+        ShardReplica replica = host == null ? null : host.replica(shard);
+        if (replica == null) {
+            throw new ServiceException(Kind.NOT_LEADER, "this node has no replica of shard " + shard);
+        }
+        return replica;
     }
 
-    private void requireLeader() {
+    private void requireLeader(Replica replica) {
         ClusterView view = served.view();
-        if (view.leader() == null) {
+        String leader = replica instanceof ShardReplica group && group.shard() != 0 ? group.leader() : view.leader();
+        if (leader == null) {
             throw new ServiceException(Kind.NO_LEADER, "only the leader sends its log, and this node knows no leader");
         }
-        if (!view.node().equals(view.leader())) {
+        if (!view.node().equals(leader)) {
             throw new ServiceException(
-                    Kind.NOT_LEADER, "only the leader sends its log, and the leader is '" + view.leader() + "'");
+                    Kind.NOT_LEADER, "only the leader sends its log, and the leader is '" + leader + "'");
         }
     }
 
@@ -126,6 +178,12 @@ public final class BackupService {
         ClusterView view = served.view();
         if (report.progress().archive() != null && !view.node().equals(view.leader())) {
             served.replica().store().state().log().archives().expect();
+        }
+        ShardHost host = served.shards();
+        if (report.progress().archive() != null && host != null) {
+            host.replicas().stream()
+                    .filter(replica -> replica.leadingTerm() == 0)
+                    .forEach(replica -> replica.store().state().log().archives().expect());
         }
     }
 
@@ -178,16 +236,20 @@ public final class BackupService {
     }
 
     /** Runs work that may wait for the disk, after a linearizable read. */
-    private <T> CompletableFuture<T> whenCurrent(long deadlineNanos, Supplier<T> work) {
+    private <T> CompletableFuture<T> whenCurrent(Replica replica, long deadlineNanos, Supplier<T> work) {
         CompletableFuture<T> result = new CompletableFuture<>();
-        served.replica().awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
+        whenCurrent(replica, deadlineNanos, result, work);
+        return result;
+    }
+
+    private <T> void whenCurrent(Replica replica, long deadlineNanos, CompletableFuture<T> result, Supplier<T> work) {
+        replica.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
             if (failure == null) {
                 begin(work, result);
             } else {
                 result.completeExceptionally(ServiceException.of(failure));
             }
         });
-        return result;
     }
 
     private <T> CompletableFuture<T> onPool(Supplier<T> work) {

@@ -25,9 +25,9 @@ final class Failures {
     }
 
     /**
-     * Refuses a store that has no longer all keys. The root deletes them after its split, and an archive of that would
-     * restore an empty store. The manifest names the split before it is applied, so a check after the checkpoint or the
-     * end of the log was taken is safe.
+     * Refuses a request that names no group, if the store has no longer all keys. The root deletes them after its
+     * split, and an archive of that would restore an empty store. The manifest names the split before it is applied, so
+     * a check after the checkpoint or the end of the log was taken is safe.
      */
     static void requireUnsharded(StateMachine state) {
         if (state.isSharded()) {
@@ -36,6 +36,6 @@ final class Failures {
     }
 
     static ServiceException sharded() {
-        return new ServiceException(Kind.SHARDED, "the cluster has shards, and this version cannot back up shards");
+        return new ServiceException(Kind.SHARDED, "the cluster has shards, and the request names none of them");
     }
 }

@@ -223,6 +223,7 @@ final class Requests {
             WRITE POST /v1/admin/events/restores?prefix=$prefix&to=2026-01-01T00:00:00Z
             BACKUP POST /v1/backup/holds
             BACKUP GET /v1/backup/holds/$text/$text
+            BACKUP PUT /v1/backup/holds/$text
             BACKUP DELETE /v1/backup/holds/$text
             BACKUP GET /v1/backup/log?from=0
             BACKUP PUT /v1/backup/status {"backup":"$text"}

@@ -1,0 +1,302 @@
+package dev.varve.backup.tasks;
+
+import dev.varve.backup.catalog.Lineage;
+import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.Times;
+import dev.varve.backup.progress.Pause;
+import dev.varve.backup.repository.OpenRepository;
+import dev.varve.backup.source.UnavailableException;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Archives the logs of all groups: of the root, and of each shard. A revision can be restored once all of them have
+ * settled it. So idle groups are raised while others get writes. A split adds the archiver of its child.
+ *
+ * <p>Thread safety: one thread takes the steps. Any thread may call the other methods.
+ */
+final class ClusterArchiver {
+
+    private static final Duration SETTLE_RETRY = Duration.ofMillis(100);
+
+    private final OpenRepository repository;
+    private final Destination destination;
+    private final Nodes nodes;
+    private final TaskContext context;
+    private final LogArchiver root;
+    private final NavigableMap<Integer, LogArchiver> groups = new ConcurrentSkipListMap<>();
+
+    /** The timelines that this archiver has begun at splits. */
+    private final Map<Integer, BackupName> linked = new ConcurrentHashMap<>();
+
+    /** The failure of each group at its last step. */
+    private final NavigableMap<Integer, IOException> failures = new ConcurrentSkipListMap<>();
+
+    /** The groups whose next step should follow at once. */
+    private final Set<Integer> behind = ConcurrentHashMap.newKeySet();
+
+    private Duration roundBegan = Duration.ZERO;
+
+    /** True if the last round has found writes. */
+    private boolean busy;
+
+    /** Makes an archiver without timelines. */
+    ClusterArchiver(OpenRepository repository, Destination destination, Nodes nodes, TaskContext context) {
+        this.repository = repository;
+        this.destination = destination;
+        this.nodes = nodes;
+        this.context = context;
+        this.root = add(0);
+    }
+
+    /** Returns an archiver that continues the newest timeline of each group. */
+    static ClusterArchiver resume(OpenRepository repository, Destination destination, Nodes nodes, TaskContext context)
+            throws IOException {
+        ClusterArchiver archiver = new ClusterArchiver(repository, destination, nodes, context);
+        Backup newest = Lineage.read(repository).newestBackup(repository);
+        if (newest != null) {
+            archiver.root.continueAfter(newest);
+            for (int shard : repository.shards()) {
+                OpenRepository objects = repository.shard(shard);
+                Backup own = Lineage.read(objects).newestBackup(objects, OptionalLong.of(newest.incarnation()));
+                if (own != null) {
+                    archiver.add(shard).continueAfter(own);
+                }
+            }
+        }
+        return archiver;
+    }
+
+    private LogArchiver add(int shard) {
+        if (shard != 0) {
+            nodes.expectShards();
+        }
+        LogArchiver archiver = new LogArchiver(repository.shard(shard), destination, nodes, this::linked, context);
+        groups.put(shard, archiver);
+        return archiver;
+    }
+
+    private synchronized void linked(int child, Backup link) {
+        LogArchiver known = groups.get(child);
+        if (known == null || !Objects.equals(known.incarnation(), link.incarnation())) {
+            linked.put(child, link.name());
+            add(child).begin(link);
+            behind.add(child);
+        }
+    }
+
+    /**
+     * Begins a timeline at a backup that is being made, in each group that has none.
+     *
+     * @param whole true if the present timelines are known to restore the cluster. A shard without one is then left to
+     *     the split that its parent has yet to archive
+     */
+    synchronized void begin(Map<Integer, Backup> backups, boolean whole) {
+        long incarnation = Objects.requireNonNull(backups.get(0)).incarnation();
+        boolean continues = whole && Objects.equals(root.incarnation(), incarnation);
+        for (LogArchiver group : List.copyOf(groups.tailMap(1).values())) {
+            int shard = group.shard();
+            // A recovery can lose a split, and a restore all later ones.
+            boolean lost = !backups.containsKey(shard) && (failures.containsKey(shard) || group.position() == null);
+            if (lost || !Objects.equals(group.incarnation(), incarnation)) {
+                groups.remove(shard);
+                failures.remove(shard);
+                linked.remove(shard);
+            }
+        }
+        backups.forEach((shard, backup) -> {
+            LogArchiver group = groups.get(shard);
+            if (group != null || !continues) {
+                (group == null ? add(shard) : group).begin(backup);
+            }
+        });
+    }
+
+    LogArchiver root() {
+        return root;
+    }
+
+    /** Returns the end of each group's timeline; nothing if one of them has none. */
+    synchronized Map<Integer, LogArchiver.Position> positions() {
+        Map<Integer, LogArchiver.Position> positions = new TreeMap<>();
+        for (LogArchiver group : groups.values()) { // Parents first: they pass a split only after adding the child.
+            LogArchiver.Position position = group.position();
+            if (position == null) {
+                return Map.of();
+            }
+            positions.put(group.shard(), position);
+        }
+        return positions;
+    }
+
+    /** True if each group still has one of these timelines, or has been split off since. */
+    boolean continues(Map<Integer, BackupName> timelines) {
+        Map<Integer, LogArchiver.Position> positions = positions();
+        return !positions.isEmpty()
+                && positions.entrySet().stream()
+                        .allMatch(each -> each.getValue()
+                                .timeline()
+                                .equals(timelines.getOrDefault(each.getKey(), linked.get(each.getKey()))));
+    }
+
+    /** True if any group has a timeline. */
+    boolean hasTimeline() {
+        return groups.values().stream().anyMatch(group -> group.position() != null);
+    }
+
+    /** Returns the time before which all writes can be restored; null if a group has no timeline. */
+    @Nullable
+    Instant until() {
+        Map<Integer, LogArchiver.Position> positions = positions();
+        LogArchiver.Position ofRoot = positions.get(0);
+        if (ofRoot == null || positions.size() == 1) {
+            return ofRoot == null ? null : ofRoot.until();
+        }
+        Instant until =
+                positions.values().stream().map(LogArchiver.Position::until).reduce(ofRoot.until(), Times::earlier);
+        long settled = positions.values().stream()
+                .mapToLong(LogArchiver.Position::settledRevision)
+                .min()
+                .orElseThrow();
+        if (settled >= writtenRevision()) {
+            return until;
+        }
+        // The split that enables shards may have a revision that is no time yet.
+        return Times.earlier(
+                until,
+                Times.later(
+                        Times.ofMicros(settled + ofRoot.offsetMicros()),
+                        ofRoot.timeline().time()));
+    }
+
+    private long writtenRevision() {
+        return groups.values().stream()
+                .mapToLong(LogArchiver::writtenRevision)
+                .max()
+                .orElseThrow();
+    }
+
+    private static boolean lacks(LogArchiver group, long revision) {
+        LogArchiver.Position position = group.position();
+        return position != null && position.settledRevision() < revision;
+    }
+
+    /**
+     * Archives one answer of each group. A group that fails does not keep the others from it.
+     *
+     * @param interval for so long after such a round, only the groups that {@link #isBehind are behind} are asked
+     * @throws IOException the failure of the first group whose last step has failed
+     */
+    void step(Duration interval) throws IOException {
+        boolean all = behind.isEmpty() || context.hasPassed(interval, roundBegan);
+        boolean sharded = groups.size() > 1;
+        long written = writtenRevision();
+        if (all) {
+            roundBegan = context.elapsed();
+        }
+        for (LogArchiver group : groups.values()) {
+            if (all || behind.contains(group.shard())) {
+                step(group, sharded && ((all && busy) || lacks(group, written)));
+            }
+        }
+        if (all) {
+            boolean wasBusy = busy;
+            long latest = writtenRevision();
+            busy = latest > written;
+            if (sharded && busy && !wasBusy) { // The first writes after a pause need not wait for the next round.
+                groups.values().stream()
+                        .filter(group -> lacks(group, latest) && !failures.containsKey(group.shard()))
+                        .forEach(group -> behind.add(group.shard()));
+            }
+        }
+        behind.retainAll(groups.keySet());
+        failures.keySet().retainAll(groups.keySet());
+        Map.Entry<Integer, IOException> failure = failures.firstEntry();
+        if (failure != null) {
+            throw failure.getValue();
+        }
+    }
+
+    private void step(LogArchiver group, boolean raise) throws IOException {
+        behind.remove(group.shard());
+        try {
+            if (group.step(raise)) {
+                behind.add(group.shard());
+            }
+            failures.remove(group.shard());
+        } catch (IOException e) {
+            Pause.checkInterrupt();
+            failures.put(group.shard(), e);
+        }
+    }
+
+    /** True if the next step should follow at once. */
+    boolean isBehind() {
+        return !behind.isEmpty();
+    }
+
+    /** Archives every write that was acknowledged before this call. Returns {@link #until}. */
+    @Nullable
+    Instant catchUp() throws IOException {
+        for (Map.Entry<Integer, LogArchiver> at = groups.firstEntry();
+                at != null;
+                at = groups.higherEntry(at.getKey())) {
+            LogArchiver group = at.getValue();
+            do {
+                var _ = group.step(false);
+            } while (!group.isCurrent() && group.position() != null);
+        }
+        Instant caughtUp = positions().values().stream()
+                .map(LogArchiver.Position::until)
+                .min(Comparator.naturalOrder())
+                .orElse(null);
+        return caughtUp != null && (groups.size() == 1 || settle(writtenRevision())) ? caughtUp : null;
+    }
+
+    /**
+     * Archives each group until it has settled a revision. Waits for elections, and for writes across shards.
+     *
+     * @return false if a timeline has ended
+     */
+    boolean settle(long revision) throws IOException {
+        for (Map.Entry<Integer, LogArchiver> at = groups.firstEntry();
+                at != null;
+                at = groups.higherEntry(at.getKey())) {
+            LogArchiver group = at.getValue();
+            Duration since = context.elapsed();
+            while (lacks(group, revision)) {
+                String trouble =
+                        "A write across shards is not finished, or the disks are full. 'varve doctor' names the cause.";
+                try {
+                    if (group.step(true)) {
+                        since = context.elapsed();
+                        continue;
+                    }
+                } catch (UnavailableException e) {
+                    trouble = TaskContext.sentence(e);
+                }
+                if (lacks(group, revision)) {
+                    if (context.hasPassed(Downloads.PATIENCE, since)) {
+                        throw new IOException("The log of " + TaskContext.group(group.shard())
+                                + " has not reached the other logs within a minute. " + trouble);
+                    }
+                    context.pause().sleep(SETTLE_RETRY);
+                }
+            }
+        }
+        return !positions().isEmpty();
+    }
+}

@@ -1,0 +1,523 @@
+package dev.varve.backup.tasks;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.varve.backup.format.BackupFile;
+import dev.varve.backup.format.EntryMark;
+import dev.varve.backup.format.Times;
+import dev.varve.backup.source.BackupSource;
+import dev.varve.backup.source.BackupStatus;
+import dev.varve.backup.source.Hold;
+import dev.varve.backup.source.HoldEndedException;
+import dev.varve.backup.source.LogAnswer;
+import dev.varve.backup.source.LogGoneException;
+import dev.varve.backup.source.StoreSource;
+import dev.varve.backup.source.UnavailableException;
+import dev.varve.commands.shards.DecisionRow;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.PreparedRow;
+import dev.varve.storage.Cursor;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoreOptions;
+import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.files.Founding;
+import dev.varve.storage.files.ShardDirectories;
+import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.CommitRevision;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.RaftConfiguration;
+import dev.varve.storage.format.RecordType;
+import dev.varve.storage.format.RevisionFrame;
+import dev.varve.storage.format.SplitMark;
+import dev.varve.storage.io.Environment;
+import dev.varve.storage.log.Log;
+import dev.varve.storage.log.LogEntry;
+import dev.varve.storage.manifest.ManifestState;
+import dev.varve.testkit.SimulatedClock;
+import dev.varve.testkit.SimulatedEnvironment;
+import dev.varve.testkit.SimulatedFileSystem;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.IntConsumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A cluster with shards, without a network: one real store for each group, whose log this class writes as a leader
+ * would. It has a model of all writes by their commit revisions. Its {@link Member}s are sources of backups. Not
+ * thread-safe.
+ */
+public final class ShardedStores implements AutoCloseable {
+
+    public static final long INCARNATION = 0x5eed_0000_0000_0077L;
+
+    private static final Path DATA = Path.of("/data");
+    private static final long TERM = 1;
+
+    /** The stores flush only for a hold or a split. */
+    private static final StoreOptions OPTIONS = Server.OPTIONS.withMemtableBytes(1 << 20);
+
+    final long incarnation;
+
+    private final SimulatedClock clock;
+    private final Environment environment;
+    private final ShardDirectories directories;
+    private final NavigableMap<Integer, Group> groups = new TreeMap<>();
+
+    /** The changes of each commit revision. An empty value stands for a delete. */
+    private final NavigableMap<Long, Map<String, String>> writes = new TreeMap<>();
+
+    /** When each commit revision was acknowledged. */
+    private final NavigableMap<Instant, Long> acknowledged = new TreeMap<>();
+
+    /** What the checkpoints of holds contain, by their shard and index. */
+    private final Map<List<Long>, Map<String, String>> checkpoints = new HashMap<>();
+
+    private final List<Member> members = new ArrayList<>();
+    private int attempts;
+
+    /** The holds that are not released. */
+    int openHolds;
+
+    private final class Group {
+        final Store store;
+        final Set<Spanning> prepared = new HashSet<>();
+        Descriptor descriptor;
+        int leader;
+        boolean logIsGone;
+
+        Group(Store store, Descriptor descriptor, int leader) {
+            this.store = store;
+            this.descriptor = descriptor;
+            this.leader = leader;
+        }
+
+        /** Logs and applies an entry, and returns the revision after it. */
+        long append(RecordType type, FrameEncoder frames, long floor) throws IOException {
+            clock.advance(Duration.ofMillis(1));
+            StateMachine state = store.state();
+            long now = Times.micros(clock.instant());
+            long limit = prepared.stream()
+                    .mapToLong(each -> each.prepares.getOrDefault(this, Long.MAX_VALUE))
+                    .min()
+                    .orElse(RevisionFrame.SETTLES_ALL);
+            RevisionFrame stamp = new RevisionFrame(
+                    Math.max(now, floor + 1),
+                    limit == Long.MAX_VALUE && !prepared.isEmpty() ? RevisionFrame.SETTLES_NOTHING : limit);
+            FrameEncoder stamped =
+                    !descriptor.isSharded() ? frames : frames.frames() == 0 ? stamp.encode() : frames.behind(stamp);
+            LogEntry entry = new LogEntry(
+                    type, state.log().lastIndex() + 1, TERM, now, state.visibleRevision() + 1, stamped.payload());
+            state.apply(entry, state.log().append(List.of(entry))[0]);
+            state.publish();
+            return state.visibleRevision();
+        }
+
+        long write(FrameEncoder frames, long floor) throws IOException {
+            return append(RecordType.WRITES, frames, floor);
+        }
+
+        FrameEncoder slice(Map<String, String> changes) {
+            FrameEncoder frames = new FrameEncoder(0);
+            changes.forEach((key, value) -> {
+                if (descriptor.has(bytes(key))) {
+                    add(
+                            frames,
+                            value.isEmpty() ? FrameKind.DELETE : FrameKind.PUT,
+                            Frames.USER,
+                            bytes(key),
+                            bytes(value));
+                }
+            });
+            return frames;
+        }
+    }
+
+    /** Begins without shards. */
+    public ShardedStores(SimulatedClock clock, long seed) throws IOException {
+        this(clock, seed, INCARNATION);
+    }
+
+    ShardedStores(SimulatedClock clock, long seed, long incarnation) throws IOException {
+        this.incarnation = incarnation;
+        this.clock = clock;
+        this.environment = new SimulatedEnvironment(new SimulatedFileSystem(), clock, seed).environment();
+        this.directories = new ShardDirectories(environment, DATA);
+        Group root = new Group(open(DATA), Descriptor.UNSHARDED, 0);
+        groups.put(0, root);
+        root.append(
+                RecordType.CONFIGURATION,
+                RaftConfiguration.alone(root.store.nodeId()).toFrame(),
+                0);
+        root.write(ClusterLevel.row(ClusterLevel.SHARDS), 0);
+        for (int number = 0; number < 3; number++) {
+            members.add(new Member(number));
+        }
+    }
+
+    private Store open(Path directory) {
+        return Store.member(directory, OPTIONS, environment, () -> new Founding("a", incarnation, false));
+    }
+
+    private static byte[] bytes(String text) {
+        return text.getBytes(UTF_8);
+    }
+
+    private static FrameEncoder add(FrameEncoder frames, byte kind, int keyspace, byte[] key, byte[] value) {
+        return frames.add(kind, frames.frames() == 0, keyspace, key, value);
+    }
+
+    private Group group(int shard) {
+        return Objects.requireNonNull(groups.get(shard));
+    }
+
+    private Group groupOf(String key) {
+        return groups.values().stream()
+                .filter(group -> group.descriptor.has(bytes(key)))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    /** Three nodes. Each shard has a replica only on the node that leads it. */
+    public List<Member> members() {
+        return members;
+    }
+
+    /** The ids of the root and the shards. */
+    public List<Integer> groups() {
+        return List.copyOf(groups.keySet());
+    }
+
+    /** Enables shards, and trims. */
+    public void enable() throws IOException {
+        split(group(0), null);
+    }
+
+    /** Splits at a key, and trims. Returns false if that shard begins there, or has an unfinished write. */
+    public boolean split(String key) throws IOException {
+        Group parent = groupOf(key);
+        boolean possible = parent.descriptor.isSharded()
+                && parent.prepared.isEmpty()
+                && !Arrays.equals(Descriptor.start(parent.descriptor.range()), bytes(key));
+        if (possible) {
+            split(parent, bytes(key));
+        }
+        return possible;
+    }
+
+    private void split(Group parent, byte @Nullable [] key) throws IOException {
+        int id = groups.lastKey() + 1;
+        Descriptor after = parent.descriptor.split(key, id, List.of(parent.store.nodeId()));
+        Descriptor first = after.first(after.children().getLast());
+        parent.write(new SplitMark(id, null).addTo(first.addTo(after.addTo(new FrameEncoder(0)))), 0);
+        parent.descriptor = after;
+        parent.store.state().linkChild(directories);
+        Group child = new Group(open(directories.path(id)), first, parent.leader);
+        groups.put(id, child);
+        trim(parent);
+        trim(child);
+    }
+
+    private static void trim(Group group) throws IOException {
+        FrameEncoder frames = new FrameEncoder(0);
+        KeyRange range = group.descriptor.range();
+        if (Descriptor.start(range).length > 0) {
+            add(frames, FrameKind.RANGE_DELETE, Frames.USER, new byte[0], Descriptor.start(range));
+        }
+        if (range.end() != null) {
+            add(frames, FrameKind.RANGE_DELETE, Frames.USER, range.end(), new byte[0]);
+        }
+        byte kind = group.descriptor.id() == 0 ? 1 : DecisionRow.KIND;
+        byte[] end = kind == 1 ? new byte[] {2} : DecisionRow.bound(group.descriptor.id());
+        group.write(add(frames, FrameKind.RANGE_DELETE, Frames.SYSTEM, new byte[] {kind}, end), 0);
+    }
+
+    /** Moves a shard, or the leadership of the root, to a node. */
+    public void move(int shard, int member) {
+        group(shard).leader = member;
+    }
+
+    /** Lets the next request for new entries of a group fail. */
+    public void loseLog(int shard) {
+        group(shard).logIsGone = true;
+    }
+
+    void keepLog(int shard) {
+        group(shard).logIsGone = false;
+    }
+
+    /** Writes to any shards, and returns the commit revision. An empty value stands for a delete. */
+    public long write(Map<String, String> changes) throws IOException {
+        Spanning write = Objects.requireNonNull(begin(changes), "an unfinished write has one of the keys");
+        while (write.step()) {
+            // All steps at once.
+        }
+        return write.revision;
+    }
+
+    /** Returns a write whose steps are still to be taken; null if another one has a key of it. */
+    public @Nullable Spanning begin(Map<String, String> changes) {
+        boolean locked = groups.values().stream()
+                .flatMap(group -> group.prepared.stream())
+                .anyMatch(other -> !Collections.disjoint(other.changes.keySet(), changes.keySet()));
+        return locked ? null : new Spanning(new TreeMap<>(changes));
+    }
+
+    /** A write in two phases. Until its last step, it keeps its shards from settling later revisions. */
+    public final class Spanning {
+        private final Map<String, String> changes;
+        private final Group home;
+        private final Deque<Group> unfinished = new ArrayDeque<>();
+        private final Map<Group, Long> prepares = new HashMap<>();
+        private final byte[] row =
+                ByteBuffer.allocate(5).put(PreparedRow.KIND).putInt(++attempts).array();
+        private long revision;
+
+        private Spanning(NavigableMap<String, String> changes) {
+            this.changes = changes;
+            this.home = groupOf(changes.firstKey());
+            changes.keySet().stream()
+                    .map(ShardedStores.this::groupOf)
+                    .distinct()
+                    .filter(group -> !group.equals(home))
+                    .forEach(unfinished::add);
+            prepares.put(home, RevisionFrame.SETTLES_ALL - 1);
+            home.prepared.add(this);
+            unfinished.forEach(group -> group.prepared.add(this));
+        }
+
+        /** Takes the steps up to the commit. */
+        public void decide() throws IOException {
+            while (revision == 0) {
+                var _ = step();
+            }
+        }
+
+        /** Prepares all participants, decides, or finishes one participant. Returns true if a step is left. */
+        public boolean step() throws IOException {
+            if (revision == 0 && prepares.size() <= unfinished.size()) {
+                for (Group group : unfinished) {
+                    prepares.put(
+                            group,
+                            group.write(add(new FrameEncoder(0), FrameKind.PUT, Frames.SYSTEM, row, new byte[1]), 0));
+                }
+            } else if (revision == 0) {
+                home.prepared.remove(this);
+                revision = home.write(
+                        home.slice(changes),
+                        unfinished.stream().mapToLong(prepares::get).max().orElse(0));
+                writes.computeIfAbsent(revision, _ -> new TreeMap<>()).putAll(changes);
+                acknowledged.put(clock.instant(), revision);
+            } else {
+                Group group = unfinished.removeFirst();
+                group.prepared.remove(this);
+                group.write(
+                        CommitRevision.add(
+                                add(group.slice(changes), FrameKind.DELETE, Frames.SYSTEM, row, new byte[0]), revision),
+                        revision);
+            }
+            return revision == 0 || !unfinished.isEmpty();
+        }
+    }
+
+    /** The changes of each commit revision. An empty value stands for a delete. */
+    public NavigableMap<Long, Map<String, String>> writes() {
+        return writes;
+    }
+
+    /** Returns the last revision that was acknowledged before a time; 0 if there is none. */
+    public long revisionBefore(Instant time) {
+        Map.Entry<Instant, Long> last = acknowledged.lowerEntry(time);
+        return last == null ? 0 : last.getValue();
+    }
+
+    /** Returns all keys and values as of a revision. */
+    public Map<String, String> expected(long revision) {
+        Map<String, String> all = new TreeMap<>();
+        writes.headMap(revision, true).values().forEach(all::putAll);
+        all.values().removeIf(String::isEmpty);
+        return all;
+    }
+
+    /** Returns the keys and values in the checkpoint of a hold. */
+    Map<String, String> checkpoint(int shard, long index) {
+        return Objects.requireNonNull(checkpoints.get(List.of((long) shard, index)));
+    }
+
+    /** True if a key belonged to a group when only some groups existed. */
+    boolean owns(int shard, String key, Set<Integer> existing) {
+        Group owner = group(0);
+        while (true) {
+            Descriptor.Child child = owner.descriptor.childWith(bytes(key));
+            if (child == null || !existing.contains(child.id())) {
+                return owner.descriptor.id() == shard;
+            }
+            owner = group(child.id());
+        }
+    }
+
+    @Override
+    public void close() {
+        groups.values().forEach(group -> group.store.close());
+    }
+
+    /** A node of the cluster. */
+    public final class Member implements BackupSource {
+        private final int number;
+        boolean down;
+        volatile @Nullable BackupStatus status;
+
+        /** Runs before each request for a hold. */
+        IntConsumer beforeHold = shard -> {};
+
+        private Member(int number) {
+            this.number = number;
+        }
+
+        @Override
+        public String address() {
+            return "http://" + (char) ('a' + number);
+        }
+
+        private Group reach(int shard, boolean asLeader) throws UnavailableException {
+            if (down) {
+                throw new UnavailableException(UnavailableException.Reason.SILENT, address() + " is down.", null);
+            }
+            Group group = groups.get(shard);
+            if (group == null || ((asLeader || shard != 0) && group.leader != number)) {
+                throw new UnavailableException(
+                        UnavailableException.Reason.NO_REPLICA, address() + " does not lead.", null);
+            }
+            return group;
+        }
+
+        @Override
+        public List<BackupSource> members() throws IOException {
+            var _ = reach(0, false);
+            return List.copyOf(members);
+        }
+
+        @Override
+        public Hold hold() throws IOException {
+            return hold(0);
+        }
+
+        /** Copies the files at once, so that no background thread decides what a command sees. */
+        @Override
+        public Hold hold(int shard) throws IOException {
+            var _ = reach(shard, false);
+            beforeHold.accept(shard);
+            Group group = group(shard);
+            Map<String, String> keys = new TreeMap<>();
+            try (Cursor cursor = group.store.range(KeyRange.all())) {
+                while (cursor.next()) {
+                    keys.put(new String(cursor.key(), UTF_8), new String(cursor.value(), UTF_8));
+                }
+            }
+            group.store.state().flush();
+            group.store.state().awaitMerged();
+            try (Hold hold = new StoreSource(group.store).hold()) {
+                checkpoints.put(
+                        List.of((long) shard, hold.state().madeCheckpoint().appliedIndex()), keys);
+                Map<BackupFile, byte[]> contents = new HashMap<>();
+                for (BackupFile file : hold.files()) {
+                    contents.put(file, hold.read(file, 0).readAllBytes());
+                }
+                openHolds++;
+                List<Integer> children = group.descriptor.children().stream()
+                        .map(Descriptor.Child::id)
+                        .toList();
+                return new Copy(
+                        this, shard, hold.state(), hold.files(), Times.micros(clock.instant()), children, contents);
+            }
+        }
+
+        @Override
+        public LogAnswer log(long afterIndex) throws IOException {
+            return log(0, afterIndex, false);
+        }
+
+        @Override
+        public LogAnswer log(int shard, long afterIndex, boolean raise) throws IOException {
+            Group group = reach(shard, true);
+            long now = Times.micros(clock.instant());
+            if (raise && group.descriptor.isSharded()) {
+                group.write(new FrameEncoder(0), 0);
+            }
+            Log log = group.store.state().log();
+            if (group.logIsGone && afterIndex < log.lastIndex()) {
+                group.logIsGone = false;
+                throw new LogGoneException("The entries are gone.");
+            }
+            List<LogEntry> entries = new ArrayList<>();
+            for (long index = afterIndex + 1; index <= log.lastIndex(); index++) {
+                entries.add(Objects.requireNonNull(log.entry(index)));
+            }
+            EntryMark previous = afterIndex < log.firstIndex()
+                    ? new EntryMark(afterIndex, 0, 0)
+                    : EntryMark.of(Objects.requireNonNull(log.entry(Math.min(afterIndex, log.lastIndex()))));
+            return new LogAnswer(incarnation, previous, entries, true, now, now);
+        }
+
+        @Override
+        public void report(BackupStatus next) {
+            status = next;
+        }
+
+        private void release() {
+            openHolds--;
+        }
+    }
+
+    private record Copy(
+            Member member,
+            int shard,
+            ManifestState state,
+            List<BackupFile> files,
+            long wallMicros,
+            List<Integer> shards,
+            Map<BackupFile, byte[]> contents)
+            implements Hold {
+
+        @Override
+        public long clusterMicros() {
+            return wallMicros;
+        }
+
+        @Override
+        public InputStream read(BackupFile file, long offset) throws IOException {
+            try {
+                var _ = member.reach(shard, false);
+            } catch (UnavailableException e) {
+                throw member.down ? e : new HoldEndedException("The replica has moved.");
+            }
+            byte[] bytes = Objects.requireNonNull(contents.get(file));
+            return new ByteArrayInputStream(bytes, (int) offset, bytes.length);
+        }
+
+        @Override
+        public void close() {
+            member.release();
+        }
+    }
+}
