@@ -166,6 +166,18 @@ final class NodeRequests implements AutoCloseable {
         return failure.getCause() instanceof RefusedException refusal && is(refusal, ErrorCode.INVALID_ARGUMENT);
     }
 
+    /** Leaves out the remedies that do not help a cluster with shards. */
+    static UnavailableException withShards(UnavailableException failure, int shard, String url) {
+        String group = shard == 0 ? "the root" : "shard " + shard;
+        if (failure.reason() == UnavailableException.Reason.NO_REPLICA) {
+            return new UnavailableException(
+                    failure.reason(), url + " has no replica of " + group + ", or does not lead it.", failure);
+        }
+        return failure.getCause() instanceof OverloadedException e && e.code().equals(ErrorCode.NO_LEADER.code())
+                ? new UnavailableException(url + " knows no leader of " + group + ".", failure)
+                : failure;
+    }
+
     /** Returns the requests to another node, which has the same scheme and credentials. */
     NodeRequests to(String hostAndPort) {
         return new NodeRequests(connection, URI.create(url).getScheme() + "://" + hostAndPort);

@@ -150,9 +150,7 @@ public final class NodeSource implements BackupSource {
                 namesRoot = false; // Another server may have taken the address.
                 throw e;
             } catch (UnavailableException e) {
-                throw shard != 0 && e.reason() == UnavailableException.Reason.NO_REPLICA
-                        ? new UnavailableException(e.reason(), address() + " has no replica, or does not lead it.", e)
-                        : e;
+                throw NodeRequests.withShards(e, shard, address());
             }
         }
         try {

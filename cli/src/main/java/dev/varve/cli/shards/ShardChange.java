@@ -71,7 +71,7 @@ abstract sealed class ShardChange implements Callable<Integer> {
             name = "enable",
             description = {
                 "Turns a running cluster into one with shards, for good.",
-                "All keys are in shard 1 at first. This version cannot back up a cluster with shards. The command"
+                "All keys are in shard 1 at first. The command"
                         + " asks before it changes anything. Read docs/operations/shards.md first.",
                 OUTPUT
             })
