@@ -227,6 +227,12 @@ class RestoreCommandTest {
 
     private void refuseWrongOptions(String into) {
         String data = "--data=" + data();
+        Map<List<String>, String> ofShards = Map.of(
+                List.of(data, "--nodes=a,b", "--restore-id=x"), "Name this machine's node with --node-id",
+                List.of(data, "--nodes=a,b", "--node-id=a"), "need --restore-id",
+                List.of(data, "--nodes=a,b", "--node-id=a", "--restore-id=x", "--to=1h ago"), "Give all of them --to 2",
+                List.of(into, "--all", "--nodes=a"), "--nodes works only with --data");
+        ofShards.forEach(this::refuse);
         Map.of(
                         List.<String>of(), "Give either --data",
                         List.of(data, into), "Give either --data",
@@ -238,12 +244,12 @@ class RestoreCommandTest {
                         List.of(into, "--all", into.replace("--into", "--url")), "Unknown option",
                         List.of(into.replace("http", "ftp"), "--all"), "--into: ",
                         List.of(data, "--to=2026-12-23T10:00:00"), "has no time zone")
-                .forEach((options, message) -> {
-                    assertThat(restore(options.toArray(String[]::new)))
-                            .as("%s", options)
-                            .isEqualTo(ExitCode.USAGE);
-                    assertThat(shell.err()).contains(message);
-                });
+                .forEach(this::refuse);
+    }
+
+    private void refuse(List<String> options, String message) {
+        assertThat(restore(options.toArray(String[]::new))).as("%s", options).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.err()).contains(message);
     }
 
     private static void writeOtherKeys(Server server) {
