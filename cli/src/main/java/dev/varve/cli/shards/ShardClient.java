@@ -16,6 +16,7 @@ import dev.varve.protocol.ReceivedProblem;
 import dev.varve.protocol.RequestTarget;
 import dev.varve.protocol.Routes;
 import dev.varve.protocol.ShardJob;
+import dev.varve.protocol.ShardRecovery;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShownKey;
 import java.io.IOException;
@@ -120,6 +121,16 @@ public final class ShardClient {
         }
         console.say("Job " + number + " is cancelled.");
         return new Result(job, await("The list lacks its shard", status -> status.shard(job.shard()) != null));
+    }
+
+    /** Recovers a shard, or only checks that. The server answers when the shard has its leader. */
+    ShardRecovery recover(int shard, String from, boolean confirmed) {
+        return ShardRecovery.parse(send(
+                "POST",
+                new RequestTarget(Routes.SHARDS_RECOVER)
+                        .with(QueryParameters.SHARD, Integer.toString(shard))
+                        .with(QueryParameters.FROM, from)
+                        .with(QueryParameters.CONFIRM, confirmed ? "true" : null)));
     }
 
     /** Forbids splits inside a prefix, or allows them again. */

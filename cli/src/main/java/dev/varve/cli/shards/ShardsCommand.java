@@ -25,6 +25,7 @@ public final class ShardsCommand implements Callable<Integer> {
                 .addSubcommand(new ShardListCommand(console))
                 .addSubcommand(new ShardChange.Split(console))
                 .addSubcommand(new ShardChange.Move(console))
+                .addSubcommand(new RecoverCommand(console))
                 .addSubcommand(new ShardChange.Cancel(console))
                 .addSubcommand(new KeepCommand(console))
                 .addSubcommand(new BalancerCommand.Pause(console))

@@ -10,6 +10,7 @@ import dev.varve.cli.FakeServer;
 import dev.varve.cli.Shell;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.ShardJob;
+import dev.varve.protocol.ShardRecovery;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShardStatus.Node;
 import dev.varve.protocol.ShardStatus.Replica;
@@ -207,6 +208,29 @@ class ShardsCommandTest {
         assertThat(shell.err()).contains("No node.", "goes on by itself").doesNotContain("\033");
         assertThat(shell.run("shards", "list")).isZero();
         assertThat(shell.out()).contains("ZONE", "east", "c is being drained: 1 replica left", "balancer: No node.");
+    }
+
+    @Test
+    void aRecoverySaysWhatCanBeLostAndAsks() {
+        Instant last = Instant.parse("2026-12-30T03:12:07.250Z");
+        changeAnswer = new ShardRecovery(2, "c", 1, last, List.of("a", "b"), false).toJson();
+        assertThat(shell.run("shards", "recover", "2")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.run("shards", "recover", "2", "--from", "c")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.err()).contains("not a terminal", "--yes");
+        assertThat(shell.run("shards", "recover", "2", "--from", "c", "--dry-run", "--yes"))
+                .isZero();
+        assertThat(shell.out()).isEqualTo("Shard 2 can be recovered from node c. Nothing was changed.\n");
+        shell.typed = "";
+        assertThat(shell.input("\n".getBytes(UTF_8)).run("shards", "recover", "2", "--from", "c"))
+                .isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("2026-12-30T03:12:07Z", "on a, b", "acknowledged", "[y/N]");
+        assertThat(changes).containsOnly("POST /v1/shards/recover?shard=2&from=c");
+
+        changeAnswer = new ShardRecovery(2, "c", 1, last, List.of("a", "b"), true).toJson();
+        assertThat(shell.input("y\n".getBytes(UTF_8)).run("shards", "recover", "2", "--from", "c"))
+                .isZero();
+        assertThat(shell.out()).startsWith("Shard 2 is recovered from node c");
+        assertThat(changes).endsWith("POST /v1/shards/recover?shard=2&from=c&confirm=true");
     }
 
     @Test

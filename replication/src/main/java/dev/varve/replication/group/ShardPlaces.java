@@ -25,6 +25,11 @@ public interface ShardPlaces {
         return Restored.UNKNOWN;
     }
 
+    /** Returns the epoch of a shard's group. Replicas of lower epochs must not run. */
+    default int epoch(int shard) {
+        return 0;
+    }
+
     /** Returns whether no node may join the cluster now, because shards are being enabled. */
     default boolean holdsJoins() {
         return false;

@@ -126,9 +126,14 @@ public final class JoinAdmission {
         boolean behind = false;
         String words = "";
         boolean honest = MessageIds.node(joining).equals(from);
-        Newcomer newcomer = !honest || request.wasMember() || known.isMember(joining) ? null : newcomer(from, joining);
+        int epoch = replica.epoch();
+        boolean outdated = request.lastIndex() > 0 && request.epoch() < epoch;
+        Newcomer newcomer =
+                !honest || outdated || request.wasMember() || known.isMember(joining) ? null : newcomer(from, joining);
         if (!honest) {
             words = "a node may only ask for itself";
+        } else if (outdated) {
+            words = "the root was recovered without node '" + from + "', which must fetch it again";
         } else if (replica.leadingTerm() != 0
                 && request.level() < replica.state().clusterLevel()) {
             words = LevelRaising.tooOld(from, request.level(), replica.state().clusterLevel());
@@ -151,7 +156,12 @@ public final class JoinAdmission {
         }
         String trouble = newcomer == null ? "" : newcomer.trouble;
         reply.answer(new JoinProtocol.Answer(
-                        behind && words.isEmpty(), words, addressesOfMembers(), addresses.isExpected(from), trouble)
+                        behind && words.isEmpty(),
+                        words,
+                        addressesOfMembers(),
+                        addresses.isExpected(from),
+                        trouble,
+                        epoch)
                 .encode());
     }
 

@@ -24,23 +24,26 @@ final class JoinProtocol {
      * @param level the highest cluster level that it can read
      * @param address the address at which it listens; empty if it does not know it
      * @param expectedBy a member that has the node among its {@code --peers}, or empty
+     * @param epoch the epoch of its term
      */
-    record Request(String member, boolean wasMember, long lastIndex, int level, String address, String expectedBy) {
+    record Request(
+            String member, boolean wasMember, long lastIndex, int level, String address, String expectedBy, int epoch) {
 
         byte[] encode() {
-            return new BodyWriter(128)
+            BodyWriter out = new BodyWriter(128)
                     .text(member)
                     .u8(wasMember ? 1 : 0)
                     .i64(lastIndex)
                     .i32(level)
                     .text(address)
-                    .text(expectedBy)
-                    .bytes();
+                    .text(expectedBy);
+            return withEpoch(out, epoch);
         }
 
         static Request decode(byte[] body) {
             BodyReader in = new BodyReader(body);
-            return new Request(in.text(), in.u8() != 0, in.i64(), in.i32Or(0), in.textOr(""), in.textOr(""));
+            return new Request(
+                    in.text(), in.u8() != 0, in.i64(), in.i32Or(0), in.textOr(""), in.textOr(""), in.i32Or(0));
         }
     }
 
@@ -52,23 +55,35 @@ final class JoinProtocol {
      * @param addresses the addresses of the members, by the names of their nodes
      * @param expected true if the answering node has the asking one among its {@code --peers}
      * @param trouble why the last attempt to add the node failed, or empty
+     * @param epoch the epoch of the answering node's term
      */
-    record Answer(boolean behind, String refusal, Map<String, String> addresses, boolean expected, String trouble) {
+    record Answer(
+            boolean behind,
+            String refusal,
+            Map<String, String> addresses,
+            boolean expected,
+            String trouble,
+            int epoch) {
 
         byte[] encode() {
-            return new BodyWriter(128)
+            BodyWriter out = new BodyWriter(128)
                     .u8(behind ? 1 : 0)
                     .text(refusal)
                     .text(PeerAddressBook.text(addresses))
                     .u8(expected ? 1 : 0)
-                    .text(trouble)
-                    .bytes();
+                    .text(trouble);
+            return withEpoch(out, epoch);
         }
 
         static Answer decode(byte[] body) {
             BodyReader in = new BodyReader(body);
             return new Answer(
-                    in.u8() != 0, in.text(), PeerAddressBook.parse(in.textOr("")), in.u8Or(0) != 0, in.textOr(""));
+                    in.u8() != 0,
+                    in.text(),
+                    PeerAddressBook.parse(in.textOr("")),
+                    in.u8Or(0) != 0,
+                    in.textOr(""),
+                    in.i32Or(0));
         }
     }
 
@@ -88,6 +103,11 @@ final class JoinProtocol {
             BodyReader in = new BodyReader(body);
             return new Namesake(in.text(), in.text());
         }
+    }
+
+    /** Only a root that was recovered sends its epoch. */
+    private static byte[] withEpoch(BodyWriter out, int epoch) {
+        return (epoch == 0 ? out : out.i32(epoch)).bytes();
     }
 
     /** The refusal of a node that was removed. The asking side recognizes it by its text. */

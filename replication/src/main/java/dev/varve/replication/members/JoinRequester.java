@@ -54,6 +54,7 @@ public final class JoinRequester {
     /** True once this process has been a member under a leader. Its removal is then a normal operation. */
     private volatile boolean hasServed;
 
+    private volatile Runnable onOutdated = () -> {};
     private volatile boolean closed;
 
     /**
@@ -85,8 +86,13 @@ public final class JoinRequester {
         transport.handle(MessageIds.NAMESAKE, this::toldOfNamesake);
     }
 
-    /** Starts to ask to join whenever that is needed. */
-    public void start() {
+    /**
+     * Starts to ask to join whenever that is needed.
+     *
+     * @param outdated runs, repeatedly, if the root was recovered without this member; must not block
+     */
+    public void start(Runnable outdated) {
+        onOutdated = outdated;
         transport.repeat(() -> closed, ASK_MILLIS, this::askIfNeeded);
     }
 
@@ -166,13 +172,15 @@ public final class JoinRequester {
     private void ask(String peer) {
         long lastIndex = replica.state().log().lastIndex();
         byte[] body = new JoinProtocol.Request(
-                        member, known.isSettled(), lastIndex, ClusterLevel.HIGHEST, own, expectedBy)
+                        member, known.isSettled(), lastIndex, ClusterLevel.HIGHEST, own, expectedBy, replica.epoch())
                 .encode();
         transport.call(peer, MessageIds.JOIN, body, JoinProtocol.ANSWER_MILLIS, new CallCallback() {
             @Override
             public void answered(byte[] bytes) {
                 JoinProtocol.Answer answer = JoinProtocol.Answer.decode(bytes);
-                if (answer.behind()) {
+                if (replica.isOutdatedBy(answer.epoch())) {
+                    onOutdated.run();
+                } else if (answer.behind()) {
                     onBehind.accept(peer);
                 }
                 refused(peer, answer.refusal());

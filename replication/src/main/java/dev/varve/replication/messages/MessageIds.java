@@ -1,6 +1,7 @@
 package dev.varve.replication.messages;
 
 import dev.varve.storage.files.Founding;
+import java.util.random.RandomGenerator;
 
 /** The numbers of our own messages between nodes, which never change, and conversions of the names in them. */
 public final class MessageIds {
@@ -76,6 +77,9 @@ public final class MessageIds {
     /** Asks a node for one step of a job. */
     public static final int SHARD_ORDER = 97;
 
+    /** Asks a node about its replica of a group that is to be recovered. */
+    public static final int SHARD_RECOVERY = 98;
+
     /** Asks a replica of a shard for a read. */
     public static final int SHARD_READ = 100;
 
@@ -109,6 +113,11 @@ public final class MessageIds {
     /** Returns the incarnation of a cluster's stores. */
     public static long incarnation(String cluster) {
         return Long.parseUnsignedLong(cluster, 1, cluster.length(), 16);
+    }
+
+    /** Draws the id of a new member of a node. */
+    public static String newMember(String node, RandomGenerator random) {
+        return new Founding(node, 0, false).memberId(random.nextInt());
     }
 
     /** Returns the node name of a member. */

@@ -131,11 +131,15 @@ final class ClusterMembers {
         this.expiryLevel = new ExpiryLevel(replica, known, statuses, levels, options.profile(), blocking);
     }
 
-    /** Starts to ask the other members, and to join them if this node is none. */
-    void start(OverdueKeys overdue) {
+    /**
+     * Starts to ask the other members, and to join them if this node is none.
+     *
+     * @param outdated see {@link JoinRequester#start}
+     */
+    void start(OverdueKeys overdue, Runnable outdated) {
         expiryLevel.start(transport, overdue);
         addresses.start();
-        joining.start();
+        joining.start(outdated);
         statuses.start();
         time.start();
         // Also without a probe, so that the first probe does not take a later lag for that of the start.

@@ -3,6 +3,7 @@ package dev.varve.replication.node;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.members.LevelRequests;
 import dev.varve.replication.members.MemberRegister;
 import dev.varve.replication.members.PeerStatusTable;
@@ -36,6 +37,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
     private static final long LOOK_MILLIS = 500;
 
     private final RootView root;
+    private final ShardPlaces places;
     private final Ticker ticker;
     private final ShardUsers users;
     private final ShardTime time;
@@ -50,6 +52,9 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
 
     private volatile PeerStatusTable.@Nullable PeerStatus recentStatus;
     private volatile boolean hadLeader;
+
+    /** The replica as it was before it was closed because of its epoch, or null. */
+    private volatile @Nullable Survivor remains;
 
     /**
      * Creates the replica; see {@link ReplicatedStore}.
@@ -73,6 +78,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
                 transport,
                 new Role(root::known, root::revision, () -> "", () -> lack(root, users)));
         this.root = root;
+        this.places = host.places();
         this.ticker = node.environment().ticker();
         this.users = users;
         this.time = new ShardTime(raft(), transport, root::micros, this::mayDecide);
@@ -104,7 +110,32 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
     }
 
     private boolean mayDecide() {
-        return lack(root, users).isEmpty();
+        // In this order: a node that has the root's time also has its catalogue.
+        return lack(root, users).isEmpty() && !isOutdated();
+    }
+
+    private boolean isOutdated() {
+        return raft().isOutdatedBy(places.epoch(shard()));
+    }
+
+    /** Has the replica closed. Its files stay until an order deletes them, or recovers the shard from them. */
+    private void leaveEpoch() {
+        if (retirement() != null) {
+            return;
+        }
+        try {
+            remains = raft().failure() == null && !isEmpty() ? Survivor.of(this, false) : null;
+        } catch (IOException | StoreException e) {
+            logger.warn("cannot read the log of shard {}", shard(), e);
+        }
+        logger.warn("closing the replica of shard {}, which is from before the recovery of the shard", shard());
+        loop().end(this, ReplicaLoop.Sequel.NONE, ReplicaReport.OUTDATED);
+    }
+
+    @Override
+    @Nullable
+    Survivor survivor() throws IOException {
+        return isOutdated() && retirement() != null ? remains : super.survivor();
     }
 
     @Override
@@ -117,6 +148,10 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
             return;
         }
         try {
+            if (isOutdated()) {
+                leaveEpoch();
+                return;
+            }
             recentStatus = peers().ownStatus();
             users.look();
             time.look();

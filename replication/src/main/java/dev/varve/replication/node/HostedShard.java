@@ -142,6 +142,12 @@ final class HostedShard implements ReplicaLoop.Source<HostedReplica> {
         return last == null ? "" : last.store().nodeId();
     }
 
+    /** Returns whether the last attempt to open the store has failed. */
+    boolean cannotOpen() {
+        String failure = loop.failure();
+        return failure != null && !failure.equals(ReplicaReport.OUTDATED);
+    }
+
     ReplicaReport report() {
         String failure = loop.failure();
         HostedReplica last = loop.replica();

@@ -41,11 +41,26 @@ final class ReplicaLoop<R extends ReplicatedStore> {
     /** Why the store should be rebuilt, or null. */
     private final AtomicReference<@Nullable String> rebuildReason = new AtomicReference<>();
 
+    /** The request to end a replica because of a recovery of its group, or null. */
+    private final AtomicReference<@Nullable Ending> ending = new AtomicReference<>();
+
     /** The last replica that has started. It may be closed. */
     private volatile @Nullable R replica;
 
     /** Why the last attempt to start a replica has failed; null once one has started. */
     private volatile @Nullable String failure;
+
+    /** What follows the {@linkplain #end end} of a replica. A later constant overrides an earlier one. */
+    enum Sequel {
+        /** The store stays closed. */
+        NONE,
+        /** The store is given up, and a new member starts. */
+        RENEW,
+        /** The store is opened again. */
+        REOPEN
+    }
+
+    private record Ending(ReplicatedStore replica, Sequel sequel, String why) {}
 
     /** The steps in which the root and a shard differ. They are called one after the other. */
     interface Source<R> {
@@ -138,6 +153,14 @@ final class ReplicaLoop<R extends ReplicatedStore> {
         return refusal;
     }
 
+    /** Closes a replica without a transfer of leadership, unless another one has followed it. Never blocks. */
+    void end(ReplicatedStore meant, Sequel sequel, String why) {
+        ending.updateAndGet(before -> before != null && before.replica == meant && before.sequel.compareTo(sequel) > 0
+                ? before
+                : new Ending(meant, sequel, why));
+        thread.wake();
+    }
+
     /** Called with a checkpoint to install, on a thread for which the end of the replica waits. */
     void fetched(IncomingState checkpoint) {
         fetched.set(checkpoint);
@@ -149,6 +172,11 @@ final class ReplicaLoop<R extends ReplicatedStore> {
             R running = replica;
             if (running == null) {
                 reopen(null);
+                continue;
+            }
+            Ending end = ending.getAndSet(null);
+            if (end != null && end.replica == running) {
+                carryOut(end);
                 continue;
             }
             String why = rebuildReason.getAndSet(null);
@@ -166,6 +194,16 @@ final class ReplicaLoop<R extends ReplicatedStore> {
             } else {
                 thread.await(Long.MAX_VALUE);
             }
+        }
+    }
+
+    private void carryOut(Ending end) {
+        end.replica.abandon(end.why);
+        fetched.set(null);
+        rebuildReason.set(null);
+        failure = end.sequel == Sequel.NONE ? end.why : null;
+        if (end.sequel != Sequel.NONE) {
+            reopen(end.sequel == Sequel.RENEW ? end.why : null);
         }
     }
 

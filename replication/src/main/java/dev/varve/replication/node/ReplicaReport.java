@@ -45,6 +45,9 @@ public record ReplicaReport(
         long fetchTotalBytes,
         String trouble) {
 
+    /** The trouble of a replica whose group has a higher epoch. */
+    static final String OUTDATED = "the replica is from before the recovery of its shard";
+
     private static final int TROUBLE_CHARS_MAX = 1000;
 
     /** The states of a replica. Their names are used in messages. */
@@ -71,6 +74,11 @@ public record ReplicaReport(
     static ReplicaReport closed(int shard, String member, State state, String trouble) {
         return new ReplicaReport(
                 shard, member, state, null, 0, List.of(), List.of(), false, 0, 0, false, 0, 0, 0, 0, 0, trouble);
+    }
+
+    /** Returns the report that the replica will give once it knows that its group has a higher epoch. */
+    public ReplicaReport asOutdated() {
+        return closed(shard, member, State.FAILED, OUTDATED);
     }
 
     /** Returns whether the replica is a voter or learner in its own configuration. */

@@ -34,6 +34,7 @@ import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.engine.NewEpoch;
 import dev.varve.storage.files.IncomingState;
 import dev.varve.storage.files.ShippedState;
 import dev.varve.storage.format.FrameEncoder;
@@ -77,6 +78,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
 
     private final NodeParts node;
     private final ReplicaListeners listeners;
+    private final ReplicaLoop<?> loop;
     private final Store store;
     private final RaftTransport transport;
     private final Role role;
@@ -125,6 +127,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         int shard = transport.shard();
         this.node = node;
         this.listeners = host.listeners();
+        this.loop = loop;
         this.store = store;
         this.transport = transport;
         this.role = role;
@@ -414,6 +417,10 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         return node;
     }
 
+    ReplicaLoop<?> loop() {
+        return loop;
+    }
+
     ReplicaNode raft() {
         return raft;
     }
@@ -693,9 +700,43 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 fetcher.progress() != null, node.fetchedBytes().get(), sender.sentBytes());
     }
 
+    /** See {@link ShardHost#survivor}. */
+    @Nullable
+    Survivor survivor() throws IOException {
+        if (retirement != null || closed) {
+            throw new StoreException(StoreException.Kind.OVERLOADED, "its replica is being closed or opened");
+        }
+        return raft.failure() != null || isEmpty() || store.state().log().lastIndex() == 0
+                ? null
+                : Survivor.of(this, true);
+    }
+
+    /** See {@link ShardHost#recover}. The replica may be closed. */
+    void recover(int epoch, String member, String newMember) throws IOException {
+        if (raft.epoch() >= epoch) {
+            return;
+        } else if (!store.nodeId().equals(member) || !raft.isOutdatedBy(epoch)) {
+            throw new StoreException(
+                    StoreException.Kind.INVALID_ARGUMENT,
+                    "node '" + node.options().node() + "' no longer has the replica that was chosen");
+        }
+        NewEpoch.announce(node.environment().files(), store.directory(), epoch, member, newMember);
+        loop.end(this, ReplicaLoop.Sequel.REOPEN, "the replica is being recovered, which takes a moment");
+    }
+
     void close() {
-        peers.stepAside();
-        closeParts();
+        if (!closed) {
+            peers.stepAside();
+            closeParts();
+        }
+    }
+
+    /** Closes a replica whose group is in another epoch now, so that no member of its own could take over. */
+    void abandon(String reason) {
+        retire(reason);
+        if (!closed) {
+            closeParts();
+        }
     }
 
     private void closeParts() {

@@ -59,7 +59,12 @@ final class RootReplica extends ReplicatedStore {
 
     @Override
     void startRole() {
-        members.start(overdue());
+        members.start(overdue(), this::giveUp);
+    }
+
+    /** Lets the node fetch the root again, as a new member. It keeps its replicas of shards. Never blocks. */
+    void giveUp() {
+        loop().end(this, ReplicaLoop.Sequel.RENEW, "the root was recovered without this node");
     }
 
     @Override

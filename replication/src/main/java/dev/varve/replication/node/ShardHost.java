@@ -13,6 +13,7 @@ import dev.varve.replication.transport.Timers;
 import dev.varve.replication.users.UserSpread;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.engine.NewEpoch;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.OwnedThread;
 import java.io.IOException;
@@ -42,6 +43,9 @@ public final class ShardHost {
     public static final int NODE = 0;
 
     private static final Logger logger = LoggerFactory.getLogger(ShardHost.class);
+
+    /** The only order that the root takes too. */
+    private static final String RECOVER = "recover";
 
     private final NodeParts node;
     private final Timers timers;
@@ -342,6 +346,69 @@ public final class ShardHost {
         });
     }
 
+    /** Returns the epoch of a shard, as far as this node knows the catalogue. */
+    public int epoch(int shard) {
+        return places.epoch(shard);
+    }
+
+    /**
+     * Returns this node's replica of a group for a recovery; null if it has none, or an empty or failed one. Waits for
+     * the disk.
+     *
+     * @throws StoreException of kind {@code OVERLOADED} while the replica is being opened
+     */
+    public @Nullable Survivor survivor(int shard) throws IOException {
+        HostedShard hosted;
+        boolean runs;
+        synchronized (this) { // See reports().
+            hosted = shards.get(shard);
+            runs = root != null;
+        }
+        ReplicatedStore last = lastReplica(shard);
+        boolean cannotOpen = hosted != null && hosted.cannotOpen();
+        if (!runs || (hosted != null && last == null && !cannotOpen)) {
+            throw new StoreException(Kind.OVERLOADED, "it is starting or stopping");
+        }
+        return last == null || cannotOpen ? null : last.survivor();
+    }
+
+    private @Nullable ReplicatedStore lastReplica(int shard) {
+        HostedShard hosted = shards.get(shard);
+        return shard == 0
+                ? rootReplica()
+                : hosted == null ? null : hosted.loop().replica();
+    }
+
+    /**
+     * Makes a replica the only voter of its group, in a higher epoch; see {@link NewEpoch}. That cannot be taken back.
+     * May be repeated. Never blocks.
+     *
+     * @param shard 0 for the root. The node then also closes its connections and its shards for a moment
+     * @param member the member that the caller means
+     * @param newMember the id that the replica gets
+     * @param callback receives null once the order is durable, or why it may not be. The replica then restarts
+     */
+    public void recover(
+            int shard, int epoch, String member, String newMember, Consumer<@Nullable StoreException> callback) {
+        order(shard, RECOVER, callback, view -> {
+            ReplicatedStore last = lastReplica(shard);
+            if (last == null) {
+                throw new StoreException(Kind.OVERLOADED, "node '" + node() + "' has not opened its replica");
+            }
+            last.recover(epoch, member, newMember);
+        });
+    }
+
+    /** Called when some replica of the root has an epoch. Returns whether this node therefore gives up its own. */
+    public boolean givesUpRootFor(int epoch) {
+        RootReplica replica = rootReplica();
+        boolean outdated = replica != null && replica.raft().isOutdatedBy(epoch);
+        if (replica != null && outdated) {
+            replica.giveUp();
+        }
+        return outdated;
+    }
+
     private void requireDeletable(int shard, HostedShard hosted, String member) {
         HostedReplica replica = hosted.replica();
         if (!hosted.member().equals(member) || (replica != null && replica.leadingTerm() != 0)) {
@@ -369,7 +436,7 @@ public final class ShardHost {
     private @Nullable StoreException carryOut(int shard, String verb, Order order) {
         synchronized (orders) {
             RootView view = root;
-            if (shard <= 0) {
+            if (shard < 0 || (shard == 0 && !verb.equals(RECOVER))) {
                 return new StoreException(Kind.INVALID_ARGUMENT, "the id of a shard must be positive, but is " + shard);
             }
             if (view == null) {
@@ -577,6 +644,12 @@ public final class ShardHost {
         public Restored restored(int shard) {
             ShardPlaces known = catalogue;
             return known == null ? Restored.UNKNOWN : known.restored(shard);
+        }
+
+        @Override
+        public int epoch(int shard) {
+            ShardPlaces known = catalogue;
+            return known == null ? 0 : known.epoch(shard);
         }
 
         @Override

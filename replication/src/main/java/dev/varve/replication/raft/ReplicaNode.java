@@ -573,6 +573,19 @@ public final class ReplicaNode implements AutoCloseable {
         }
     }
 
+    /** Returns the epoch of this node's term. Never blocks. */
+    public int epoch() {
+        return vote.epoch();
+    }
+
+    /**
+     * Returns whether this node has entries, but has never seen the given epoch of its group. Its log may then differ
+     * from the group's, also in committed entries. Never blocks.
+     */
+    public boolean isOutdatedBy(int epoch) {
+        return state.log().lastIndex() > 0 && epoch() < epoch; // A new member gets the term before any entry.
+    }
+
     /** Returns whether the node was a member when it started, or has applied the entry that made it one. */
     public boolean hasJoined() {
         return startedAsMember || members.include(store.nodeId(), status().appliedIndex());

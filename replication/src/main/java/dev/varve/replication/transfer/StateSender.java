@@ -10,6 +10,7 @@ import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.files.HeldFiles;
+import dev.varve.storage.format.Epochs;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.Ticker;
 import java.io.IOException;
@@ -130,6 +131,11 @@ public final class StateSender implements AutoCloseable {
     private synchronized byte[] offer(String from, long lastIndex) {
         if (closed) {
             return StateMessages.refusal("the node is stopping");
+        }
+        if (Epochs.of(replica.state().lastCheckpoint().appliedTerm()) < replica.epoch()) {
+            // The member that installs it would look like one from before the recovery.
+            var _ = replica.flush();
+            return StateMessages.refusal("the node makes its first checkpoint since the recovery of the group");
         }
         Held now = held;
         try {

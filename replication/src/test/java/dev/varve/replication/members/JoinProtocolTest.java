@@ -22,23 +22,31 @@ class JoinProtocolTest {
 
     @Test
     void theMessagesHaveTheBytesThatReleasedVersionsExpect() {
-        JoinProtocol.Request request = new JoinProtocol.Request("b:1", true, 7, 3, "h:1", "a");
+        JoinProtocol.Request request = new JoinProtocol.Request("b:1", true, 7, 3, "h:1", "a", 0);
         String requestBytes = "0300623a31" + "01" + "0700000000000000" + "03000000" + "0300683a31" + "010061";
         assertThat(HEX.formatHex(request.encode())).isEqualTo(requestBytes);
         assertThat(JoinProtocol.Request.decode(HEX.parseHex(requestBytes))).isEqualTo(request);
 
-        JoinProtocol.Answer answer = new JoinProtocol.Answer(true, "x", Map.of("a", "h:1"), false, "y");
+        JoinProtocol.Answer answer = new JoinProtocol.Answer(true, "x", Map.of("a", "h:1"), false, "y", 0);
         String answerBytes = "01" + "010078" + "0500613d683a31" + "00" + "010079";
         assertThat(HEX.formatHex(answer.encode())).isEqualTo(answerBytes);
         assertThat(JoinProtocol.Answer.decode(HEX.parseHex(answerBytes))).isEqualTo(answer);
     }
 
     @Test
+    void aRecoveredRootAddsItsEpoch() {
+        JoinProtocol.Request request = new JoinProtocol.Request("b:1", true, 7, 3, "h:1", "a", 2);
+        JoinProtocol.Answer answer = new JoinProtocol.Answer(true, "x", Map.of(), false, "y", 3);
+        assertThat(JoinProtocol.Request.decode(request.encode())).isEqualTo(request);
+        assertThat(JoinProtocol.Answer.decode(answer.encode())).isEqualTo(answer);
+    }
+
+    @Test
     void theShorterMessagesOfTheFirstVersionAreUnderstood() {
         assertThat(JoinProtocol.Request.decode(HEX.parseHex("0300623a31" + "00" + "0700000000000000")))
-                .isEqualTo(new JoinProtocol.Request("b:1", false, 7, 0, "", ""));
+                .isEqualTo(new JoinProtocol.Request("b:1", false, 7, 0, "", "", 0));
         assertThat(JoinProtocol.Answer.decode(HEX.parseHex("00" + "010078")))
-                .isEqualTo(new JoinProtocol.Answer(false, "x", Map.of(), false, ""));
+                .isEqualTo(new JoinProtocol.Answer(false, "x", Map.of(), false, "", 0));
     }
 
     @Test
@@ -54,7 +62,7 @@ class JoinProtocolTest {
             String member = node.member();
 
             node.known().set(new RaftConfiguration(List.of("a:1", member), List.of("a:1"), List.of(), List.of()));
-            node.joining().start();
+            node.joining().start(() -> {});
             InProcessCluster.until("it asks", () -> !claims.isEmpty());
             assertThat(claims)
                     .as("while the change may still end with its leader")

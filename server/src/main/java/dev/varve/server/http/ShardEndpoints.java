@@ -1,5 +1,6 @@
 package dev.varve.server.http;
 
+import static dev.varve.protocol.QueryParameters.CONFIRM;
 import static dev.varve.protocol.QueryParameters.FROM;
 import static dev.varve.protocol.QueryParameters.ID;
 import static dev.varve.protocol.QueryParameters.JOB;
@@ -51,6 +52,8 @@ final class ShardEndpoints {
                     .only(ID, TIMEOUT),
             Endpoint.task(Routes.SHARDS_DRAINED, "DELETE", parameters -> drain(parameters, false))
                     .only(ID, TIMEOUT),
+            Endpoint.task(Routes.SHARDS_RECOVER, "POST", ShardEndpoints::recover)
+                    .only(SHARD, FROM, CONFIRM, TIMEOUT),
             Endpoint.task(Routes.SHARDS_KEPT, "PUT", parameters -> keep(parameters, true))
                     .only(PREFIX, PREFIX64, TIMEOUT),
             Endpoint.task(Routes.SHARDS_KEPT, "DELETE", parameters -> keep(parameters, false))
@@ -101,6 +104,21 @@ final class ShardEndpoints {
     private static Endpoint.Handler cancel(Parameters parameters) {
         int job = number(JOB, parameters.text(JOB));
         return job((shards, request) -> shards.cancel(request.caller(), job, request.deadlineNanos()));
+    }
+
+    private static Endpoint.Handler recover(Parameters parameters) {
+        int shard = number(SHARD, parameters.text(SHARD));
+        String from = parameters.text(FROM);
+        boolean confirmed = parameters.flag(CONFIRM);
+        return (connection, request, body) -> await(
+                connection,
+                request,
+                connection
+                        .server()
+                        .admin()
+                        .shards()
+                        .recover(request.caller(), shard, from, confirmed, request.deadlineNanos()),
+                recovery -> connection.json(request, AnswerWriter.utf8(recovery.toJson())));
     }
 
     private static Endpoint.Handler keep(Parameters parameters, boolean kept) {

@@ -56,6 +56,8 @@ class RouteHeadersTest {
     private static final Map<String, String> ROUTE_QUERIES = Map.of(
             "DELETE /v1/backup/status",
             "?repository=r",
+            "POST /v1/shards/recover",
+            "?shard=1&from=n2",
             "POST /v1/shards/move",
             "?shard=1&to=n2",
             "POST /v1/shards/cancel",

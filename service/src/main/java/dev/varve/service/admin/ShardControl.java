@@ -1,6 +1,7 @@
 package dev.varve.service.admin;
 
 import dev.varve.protocol.ShardJob;
+import dev.varve.protocol.ShardRecovery;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShownKey;
 import dev.varve.service.AuditLog;
@@ -111,6 +112,23 @@ public final class ShardControl {
     public CompletableFuture<ShardJob> cancel(Caller caller, long job, long deadlineNanos) {
         caller.require(Permission.ADMIN);
         return job(caller, "shards-cancel", "job " + job, shards.admin().cancel(job, caller.sender(), deadlineNanos));
+    }
+
+    /**
+     * Recovers a shard, or the root for 0, from the replica on one node. Answers when that replica leads.
+     *
+     * @param confirmed false to only check the recovery
+     */
+    public CompletableFuture<ShardRecovery> recover(
+            Caller caller, int shard, String from, boolean confirmed, long deadlineNanos) {
+        caller.require(Permission.ADMIN);
+        return audited(
+                caller,
+                confirmed ? "shards-recover" : "shards-recover-check",
+                "shard " + shard + " from " + from,
+                shards.admin().recover(shard, from, confirmed, caller.sender(), deadlineNanos),
+                plan -> new ShardRecovery(
+                        shard, from, plan.epoch(), time(plan.survivor().lastMicros()), plan.lostNodes(), confirmed));
     }
 
     /** Forbids splits inside a prefix, or allows them again. The result repeats {@code kept}. */

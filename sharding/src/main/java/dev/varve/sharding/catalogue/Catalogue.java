@@ -68,10 +68,19 @@ public final class Catalogue implements ShardPlaces {
     /** Lets the balancer empty a node, or use it again. */
     public record Drained(String node, boolean isDrained) implements Change {}
 
-    /** A shard whose group has committed an entry, with the ids of its voters. */
-    public record Listed(Descriptor descriptor, List<String> voters) implements Change {
+    /**
+     * A shard whose group has committed an entry, with the ids of its voters.
+     *
+     * @param epoch no hint: replicas of lower epochs stop when their node sees it
+     */
+    public record Listed(Descriptor descriptor, List<String> voters, int epoch) implements Change {
         public Listed {
             voters = voters.stream().sorted().toList();
+        }
+
+        /** Lists a shard that was never recovered. */
+        public Listed(Descriptor descriptor, List<String> voters) {
+            this(descriptor, voters, 0);
         }
 
         public int id() {
@@ -248,6 +257,12 @@ public final class Catalogue implements ShardPlaces {
     /** Returns how many replicas a node has when the running jobs have added theirs. */
     public int replicasOn(String node) {
         return (int) ids.stream().filter(shard -> nodes(shard).contains(node)).count();
+    }
+
+    @Override
+    public int epoch(int shard) {
+        Listed row = listed.get(shard);
+        return row == null ? 0 : row.epoch;
     }
 
     @Override

@@ -71,8 +71,7 @@ public final class CatalogueRows {
         BodyWriter out = new BodyWriter(128).u8(FORMAT);
         return switch (change) {
             case Catalogue.Replicas replicas -> out.i32(replicas.count()).bytes();
-            case Catalogue.Listed shard ->
-                out.longBytes(shard.descriptor().encode()).texts(shard.voters()).bytes();
+            case Catalogue.Listed shard -> write(out, shard).bytes();
             case Catalogue.Balancing settings ->
                 out.u8(settings.paused() ? 1 : 0)
                         .i64(settings.maxShardBytes())
@@ -96,7 +95,7 @@ public final class CatalogueRows {
             }
             return switch (key[0]) {
                 case SETTINGS -> key.length == 1 ? new Catalogue.Replicas(in.i32()) : setting(key, in);
-                case SHARD -> new Catalogue.Listed(Descriptor.decode(in.longBytes()), in.texts());
+                case SHARD -> readListed(in);
                 case KEPT -> new Catalogue.Kept(Arrays.copyOfRange(key, 1, key.length), true);
                 case JOB -> readJob(in);
                 default -> throw new IllegalArgumentException("its kind is " + key[0]);
@@ -115,6 +114,17 @@ public final class CatalogueRows {
             case DRAINED -> new Catalogue.Drained(new String(key, 2, key.length - 2, UTF_8), true);
             default -> throw new IllegalArgumentException("its kind of setting is " + key[1]);
         };
+    }
+
+    /** Writes a shard, at the end of a row or of a message. */
+    public static BodyWriter write(BodyWriter out, Catalogue.Listed shard) {
+        out.longBytes(shard.descriptor().encode()).texts(shard.voters());
+        return shard.epoch() == 0 ? out : out.i32(shard.epoch());
+    }
+
+    /** Reads a shard. Throws an {@link IllegalArgumentException} if the bytes are none. */
+    public static Catalogue.Listed readListed(BodyReader in) {
+        return new Catalogue.Listed(Descriptor.decode(in.longBytes()), in.texts(), in.i32Or(0));
     }
 
     /** Writes a job, in a row or in a message. */

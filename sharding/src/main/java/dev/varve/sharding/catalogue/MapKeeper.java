@@ -9,6 +9,7 @@ import dev.varve.replication.node.ShardReplica;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.engine.SystemChanges;
+import dev.varve.storage.format.Epochs;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexKey;
@@ -42,6 +43,10 @@ public final class MapKeeper implements ShardPlaces {
     /** The revision of the root at which the catalogue was read. A reopened root starts at an older one. */
     @GuardedBy("this")
     private long revision;
+
+    /** The epoch of the root at that revision. A recovery of the root may have lost rows with higher revisions. */
+    @GuardedBy("this")
+    private int epoch;
 
     private volatile boolean unreadable;
 
@@ -89,6 +94,15 @@ public final class MapKeeper implements ShardPlaces {
         if (!map.knows(descriptor)) {
             update(Catalogue.EMPTY, -1, List.of(descriptor));
         }
+    }
+
+    /** Forgets the revision of an earlier epoch. Returns false if a later epoch is known. */
+    private synchronized boolean enter(int rowsEpoch) {
+        if (rowsEpoch > epoch) {
+            epoch = rowsEpoch;
+            revision = 0;
+        }
+        return rowsEpoch == epoch;
     }
 
     private void update(Catalogue rows, long rowsRevision, List<Descriptor> seen) {
@@ -142,6 +156,7 @@ public final class MapKeeper implements ShardPlaces {
         private boolean changed = true;
 
         private volatile long triedNanos;
+        private volatile int readEpoch;
 
         RootRows(StateMachine state) {
             this.state = state;
@@ -155,6 +170,7 @@ public final class MapKeeper implements ShardPlaces {
 
         @Override
         public void published(long visible) {
+            changed |= Epochs.of(state.appliedTerm()) != readEpoch;
             if (changed || (unreadable && state.environment().ticker().nanos() - triedNanos >= RETRY_NANOS)) {
                 changed = false;
                 read();
@@ -163,6 +179,7 @@ public final class MapKeeper implements ShardPlaces {
 
         synchronized void read() {
             triedNanos = state.environment().ticker().nanos();
+            readEpoch = Epochs.of(state.appliedTerm());
             try {
                 if (state.isSharded() || state.peek(Frames.SYSTEM, new byte[] {CatalogueRows.SETTINGS}) != null) {
                     readAll();
@@ -185,7 +202,7 @@ public final class MapKeeper implements ShardPlaces {
                         CatalogueRows.SETTINGS,
                         CatalogueRows.JOB,
                         row -> CatalogueRows.decode(row.key(), row.value()));
-                update(Catalogue.EMPTY.with(rows), snapshot, descriptors(state, snapshot));
+                update(Catalogue.EMPTY.with(rows), enter(readEpoch) ? snapshot : -1, descriptors(state, snapshot));
             } finally {
                 state.releaseSnapshot(snapshot);
             }
@@ -211,6 +228,11 @@ public final class MapKeeper implements ShardPlaces {
             return Restored.OUTDATED;
         }
         return catalogue().jobOf(shard) == null ? Restored.AWAITED : Restored.UNKNOWN;
+    }
+
+    @Override
+    public int epoch(int shard) {
+        return catalogue().epoch(shard);
     }
 
     @Override

@@ -49,6 +49,7 @@ final class JobDesk {
     private final JobListener listener;
     private final NodeCalls calls;
     private final Survey survey;
+    final Recovery recovery;
     private final Set<Awaited> awaited = ConcurrentHashMap.newKeySet();
 
     /** Belongs to the last replica of the root that has started. */
@@ -74,6 +75,7 @@ final class JobDesk {
         this.listener = listener;
         this.calls = new NodeCalls(host, blocking);
         this.survey = new Survey(host, keeper, calls, environment, zone, () -> jobs);
+        this.recovery = new Recovery(host, keeper, environment, calls, survey, this);
     }
 
     void open() {
@@ -115,10 +117,13 @@ final class JobDesk {
     }
 
     private void checkRights(Request request) {
-        Sender sender = request.sender();
+        checkRights(request.sender());
+    }
+
+    void checkRights(Sender sender) {
         ShardReplica root = Survey.root(host);
         Users users = host.users();
-        if (request.isOfSystem()) {
+        if (Request.isSystem(sender)) {
             return;
         } else if (users == null || sender.usersRevision() > root.store().revision()) {
             throw new StoreException(Kind.NO_LEADER, "the node does not know all users yet; nothing was changed");
@@ -215,6 +220,7 @@ final class JobDesk {
 
     private static void checkSizes(Wish wish, int keyBytesMax) {
         int keyBytes = switch (wish) {
+            case Wish.Recover _ -> 0;
             case Wish.SplitAt split -> split.key().length;
             case Wish.Keep keep -> keep.prefix().length;
             case Wish.Balance _, Wish.Drain _ -> 0;
@@ -243,7 +249,7 @@ final class JobDesk {
     }
 
     /** Waits until this node has applied all that the root has committed. */
-    private CompletableFuture<byte[]> current(long deadlineNanos) {
+    CompletableFuture<byte[]> current(long deadlineNanos) {
         return CompletableFuture.completedFuture(host)
                 .thenApply(Survey::root)
                 .thenCompose(root ->

@@ -198,11 +198,11 @@ final class JobSteps {
         }
         return new Action.Send(
                 new Order.SetVoters(leader.node(), shard, leader.voters(), wanted),
-                new Action.Write(new Catalogue.Listed(descriptor(leader), wanted), after));
+                new Action.Write(new Catalogue.Listed(descriptor(leader), wanted, leader.epoch()), after));
     }
 
     static Catalogue.Listed listed(NodeReport.Replica leader) {
-        return new Catalogue.Listed(descriptor(leader), leader.voters());
+        return new Catalogue.Listed(descriptor(leader), leader.voters(), leader.epoch());
     }
 
     private static Descriptor descriptor(NodeReport.Replica leader) {

@@ -5,6 +5,7 @@ import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ReplicaReport;
+import dev.varve.storage.format.Epochs;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -57,6 +58,10 @@ record NodeReport(
         /** Returns whether it has data, and takes part in its group if it is a member. */
         boolean runs() {
             return report.state() == ReplicaReport.State.RUNNING;
+        }
+
+        int epoch() {
+            return Epochs.of(report.term());
         }
 
         /** Returns the voters in the newest configuration of its log, sorted. */

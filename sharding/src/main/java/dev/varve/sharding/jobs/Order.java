@@ -47,6 +47,9 @@ sealed interface Order {
     /** Asks the leader to begin a transfer of its leadership. */
     record Transfer(String node, int shard, String to) implements Order {}
 
+    /** Asks a node to make this member the only voter of a higher epoch, under a new id. The root takes it too. */
+    record Recover(String node, int shard, int epoch, String member, String newMember) implements Order {}
+
     default byte[] encode() {
         BodyWriter out = new BodyWriter(128).i32(shard());
         return (switch (this) {
@@ -61,6 +64,8 @@ sealed interface Order {
                     case Trim order -> out.u8(4).i64(order.version);
                     case SetVoters order -> out.u8(5).texts(order.expected).texts(order.wanted);
                     case Create order -> out.u8(6).text(order.from);
+                    case Recover order ->
+                        out.u8(20).i32(order.epoch).text(order.member).text(order.newMember);
                     case Delete order -> out.u8(7).text(order.member);
                     case Transfer order -> out.u8(8).text(order.to);
                 })
@@ -88,6 +93,7 @@ sealed interface Order {
             case 6 -> new Create(node, shard, in.text());
             case 7 -> new Delete(node, shard, in.text());
             case 8 -> new Transfer(node, shard, in.text());
+            case 20 -> new Recover(node, shard, in.i32(), in.text(), in.text());
             default -> throw new IllegalArgumentException("unknown kind of order: " + kind);
         };
     }

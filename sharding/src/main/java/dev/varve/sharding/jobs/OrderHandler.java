@@ -35,6 +35,8 @@ final class OrderHandler {
     CompletableFuture<byte[]> carryOut(Order order) {
         int shard = order.shard();
         return switch (order) {
+            case Order.Recover to ->
+                NodeCalls.ended(done -> host.recover(shard, to.epoch(), to.member(), to.newMember(), done));
             case Order.Flush _ -> NodeCalls.ended(replica(shard)::flush);
             case Order.ChooseKey choice -> CompletableFuture.completedFuture(chooseKey(choice));
             case Order.Split split -> split(split);

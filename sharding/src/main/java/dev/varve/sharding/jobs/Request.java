@@ -3,6 +3,8 @@ package dev.varve.sharding.jobs;
 import dev.varve.commands.Sender;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.CatalogueRows;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,6 +23,9 @@ record Request(long id, boolean repeated, Sender sender, Wish wish) {
                 this(replicas, false);
             }
         }
+
+        /** Gives a shard a higher epoch, and its survivor as the only voter. */
+        record Recover(Catalogue.Listed row) implements Wish {}
 
         record SplitAt(byte[] key) implements Wish {}
 
@@ -41,7 +46,7 @@ record Request(long id, boolean repeated, Sender sender, Wish wish) {
     }
 
     /** Returns whether the cluster itself or its program asks, so that no rights are checked. */
-    boolean isOfSystem() {
+    static boolean isSystem(Sender sender) {
         return sender.user().equals(Sender.SYSTEM.user()) && sender.usersRevision() == Sender.SYSTEM.usersRevision();
     }
 
@@ -54,6 +59,7 @@ record Request(long id, boolean repeated, Sender sender, Wish wish) {
                 .i64(sender.secretId());
         return (switch (wish) {
                     case Wish.Enable enable -> out.u8(1).i32(enable.replicas()).u8(enable.paused() ? 1 : 0);
+                    case Wish.Recover recover -> CatalogueRows.write(out.u8(20), recover.row());
                     case Wish.SplitAt split -> out.u8(2).longBytes(split.key());
                     case Wish.Split split -> out.u8(3).i32(split.shard());
                     case Wish.Balance balance -> balance.change().write(out.u8(6));
@@ -82,6 +88,7 @@ record Request(long id, boolean repeated, Sender sender, Wish wish) {
             case 6 -> new Wish.Balance(BalancerChange.read(in));
             case 7 -> new Wish.Drain(in.text(), in.u8() != 0);
             case 19 -> new Wish.Cancel(in.i64());
+            case 20 -> new Wish.Recover(CatalogueRows.readListed(in));
             default -> throw new IllegalArgumentException("unknown kind of request: " + kind);
         };
     }

@@ -57,6 +57,7 @@ final class RequestCheck {
         checkBasics(request.wish(), catalogue, picture.nodes());
         return switch (request.wish()) {
             case Wish.Enable(int replicas, boolean paused) -> enable(replicas, paused);
+            case Wish.Recover(Catalogue.Listed row) -> RecoveryCheck.changes(row, catalogue, picture);
             case Wish.SplitAt(byte[] key) -> splitAt(key);
             case Wish.Balance(BalancerChange change) -> List.of(change.appliedTo(catalogue.balancing()));
             case Wish.Drain(String node, boolean isDrained) -> List.of(drain(node, isDrained));
@@ -129,6 +130,7 @@ final class RequestCheck {
     /** Returns the leader of a shard that can be split now. */
     private NodeReport.Replica splittable(Catalogue.Listed shard) {
         requireNoJob(shard.id());
+        RecoveryCheck.requireAllIds(catalogue, picture);
         NodeReport.Replica leader = agreeingLeader(shard);
         // The two shards share their files at first. Each rewrites its part before the old files are freed.
         checkReplicas(

@@ -108,6 +108,17 @@ public final class ShardAdmin {
         return job(new Wish.Cancel(job), sender, deadlineNanos);
     }
 
+    /**
+     * Recovers a group that has lost its majority, from the replica on one node. Answers when that replica leads.
+     *
+     * @param shard 0 for the root, which then needs no leader
+     * @param confirmed false to change nothing, and only return the plan
+     */
+    public CompletableFuture<RecoveryPlan> recover(
+            int shard, String from, boolean confirmed, Sender sender, long deadlineNanos) {
+        return desk == null ? single() : desk.recovery.recover(shard, from, confirmed, sender, deadlineNanos);
+    }
+
     /** Forbids splits between the keys that begin with a prefix. */
     public CompletableFuture<Void> keep(byte[] prefix, Sender sender, long deadlineNanos) {
         return request(new Wish.Keep(prefix, true), sender, deadlineNanos).thenAccept(_ -> {});

@@ -12,6 +12,7 @@ import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.format.Epochs;
 import dev.varve.storage.io.OwnedThread;
 import dev.varve.storage.io.Ticker;
 import java.time.Duration;
@@ -247,6 +248,7 @@ final class ShardJobs {
                 decide(requests.element(), picture);
                 requests.remove();
             }
+            continueRecoveries(picture);
             balance(picture);
             keeper.catalogue().runningJobs().forEach(job -> advance(job.shard(), picture));
             for (int shard : keeper.catalogue().shards()) {
@@ -284,6 +286,17 @@ final class ShardJobs {
             CompletableFuture<byte[]> answer = ShardJobs.this.send(order);
             var _ = answer.whenComplete((_, _) -> thread.wake());
             return answer;
+        }
+    }
+
+    /** A failed order is sent again in the next round. */
+    private void continueRecoveries(Picture picture) {
+        for (Order order : RecoverySteps.orders(keeper.catalogue(), picture)) {
+            var _ = send(order);
+        }
+        Job lost = Epochs.of(term) == 0 ? null : RecoverySteps.lostSplit(keeper.catalogue(), picture.nowMicros());
+        if (lost != null) {
+            write(List.of(lost));
         }
     }
 

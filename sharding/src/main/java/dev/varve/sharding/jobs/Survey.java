@@ -77,7 +77,23 @@ final class Survey {
                 .filter(node -> !node.equals(host.node()))
                 .map(node -> ask(node, reports))
                 .toArray(CompletableFuture<?>[]::new);
-        return CompletableFuture.allOf(answers).thenApply(_ -> new Picture(nodes, Map.copyOf(reports), nowMicros));
+        return CompletableFuture.allOf(answers)
+                .thenApply(_ -> inLatestEpochs(new Picture(nodes, Map.copyOf(reports), nowMicros)));
+    }
+
+    /** No decision may rest on a replica from before a recovery, or be made by such a root. */
+    private Picture inLatestEpochs(Picture picture) {
+        picture.reports().values().stream()
+                .flatMap(report -> report.replicas().keySet().stream())
+                .distinct()
+                .toList()
+                .forEach(shard -> {
+                    int epoch = RecoverySteps.markOutdated(picture, shard, host.epoch(shard));
+                    if (shard == Descriptor.ROOT && host.givesUpRootFor(epoch)) {
+                        throw starting(host);
+                    }
+                });
+        return picture;
     }
 
     private CompletableFuture<Boolean> ask(String node, Map<String, NodeReport> reports) {

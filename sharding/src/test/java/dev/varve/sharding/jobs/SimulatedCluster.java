@@ -320,6 +320,11 @@ final class SimulatedCluster implements AutoCloseable {
         return committed;
     }
 
+    /** Lets {@link #verify} miss the keys so far, except those that {@link #putEverywhere} wrote with a suffix. */
+    void forgetAcknowledged(String keptSuffix) {
+        acknowledged.removeIf(key -> !key.endsWith("/" + keptSuffix));
+    }
+
     /** Writes a key for each letter. */
     void putEverywhere(String suffix) {
         for (char letter = 'a'; letter <= 'z'; letter++) {

@@ -76,7 +76,7 @@ final class FoundingAgain {
             throw new UnusableDirectoryException(
                     "--force-new-cluster cannot be used in a sharded cluster: the shards, which have the keys, would"
                             + " stay in the old one. Start the node without the option, and bring back most of the"
-                            + " nodes");
+                            + " nodes. If they are lost for good, use 'varve shards recover'");
         }
         if (wanted) {
             founder.requireAlone(before.incarnation());

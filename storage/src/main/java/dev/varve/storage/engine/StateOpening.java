@@ -69,6 +69,12 @@ public final class StateOpening {
             FoundingAgain.finish(directory, options, listener);
             directory = StoreDirectory.open(environment, path, founder);
         }
+        for (NewEpoch next; (next = NewEpoch.announcedIn(directory)) != null; ) {
+            try (StateMachine member = open(directory, options, LogOwner.GROUP, listener, resources)) {
+                next.enter(directory, member);
+            }
+            directory = StoreDirectory.open(environment, path, founder);
+        }
         return open(directory, options, LogOwner.GROUP, listener, resources);
     }
 

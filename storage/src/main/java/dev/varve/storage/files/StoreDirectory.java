@@ -223,6 +223,11 @@ public final class StoreDirectory implements Closeable {
         return path;
     }
 
+    /** Returns the names that the directory had when it was opened. */
+    public List<String> namesAtOpening() {
+        return List.copyOf(names);
+    }
+
     public Manifest manifest() {
         return manifest;
     }

@@ -2,6 +2,7 @@ package dev.varve.storage.log;
 
 import dev.varve.storage.format.Checksum;
 import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.format.Epochs;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
@@ -49,7 +50,7 @@ public final class VoteFile implements Closeable {
     private final FileName name = new FileName(FileKind.VOTE, ID);
     private final StoreFile file;
     private final StoreId storeId;
-    private Copy last = new Copy(0, 0, null);
+    private volatile Copy last = new Copy(0, 0, null);
     private boolean failed;
     private boolean closed;
 
@@ -211,6 +212,11 @@ public final class VoteFile implements Closeable {
     /** Returns the node's term. */
     public synchronized long term() {
         return last.term;
+    }
+
+    /** Returns the epoch of the node's term. Unlike {@link #term}, it does not wait while a vote is saved. */
+    public int epoch() {
+        return Epochs.of(last.term);
     }
 
     /** Returns the candidate that the node voted for in its term, or null. */

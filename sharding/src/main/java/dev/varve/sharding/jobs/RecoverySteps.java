@@ -1,0 +1,83 @@
+package dev.varve.sharding.jobs;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.Job;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Decides what the root's leader must do for recoveries, as pure functions of the catalogue and the reports. */
+final class RecoverySteps {
+
+    private RecoverySteps() {}
+
+    /** Returns the orders for the survivors that the catalogue names as voters, but that are still old members. */
+    static List<Order> orders(Catalogue catalogue, Picture picture) {
+        List<Order> orders = new ArrayList<>();
+        for (Catalogue.Listed row : catalogue.listed()) {
+            if (row.epoch() == 0 || row.voters().size() != 1 || picture.leader(row.id()) != null) {
+                continue;
+            }
+            String voter = row.voters().getFirst();
+            NodeReport.Replica replica = picture.replica(MessageIds.node(voter), row.id());
+            if (replica != null
+                    && !replica.member().isEmpty()
+                    && !replica.member().equals(voter)) {
+                orders.add(new Order.Recover(replica.node(), row.id(), row.epoch(), replica.member(), voter));
+            }
+        }
+        return orders;
+    }
+
+    /** Returns a job that completes a split whose row the root has lost in its recovery, or null. */
+    static @Nullable Job lostSplit(Catalogue catalogue, long nowMicros) {
+        for (Catalogue.Listed parent : catalogue.listed()) {
+            for (Descriptor.Child child : parent.descriptor().children()) {
+                if (catalogue.listed(child.id()) == null
+                        && catalogue.jobOf(child.id()) == null
+                        && catalogue.jobOf(parent.id()) == null) {
+                    return new Job(
+                            catalogue.nextJobNumber(),
+                            0,
+                            Job.Kind.SPLIT,
+                            Job.Step.LINK,
+                            parent.id(),
+                            child.id(),
+                            Descriptor.start(child.range()),
+                            child.members().stream().map(MessageIds::node).toList(),
+                            null,
+                            null,
+                            "",
+                            nowMicros,
+                            0,
+                            "");
+                }
+            }
+        }
+        return null;
+    }
+
+    /**
+     * Makes the replicas of a group count as failed if a higher epoch is known. Their nodes may not know that yet.
+     *
+     * @param listedEpoch the epoch in the catalogue
+     * @return the highest epoch
+     */
+    static int markOutdated(Picture picture, int shard, int listedEpoch) {
+        List<NodeReport.Replica> replicas = picture.replicas(shard);
+        int epoch = replicas.stream().mapToInt(NodeReport.Replica::epoch).reduce(listedEpoch, Math::max);
+        for (NodeReport report :
+                epoch == 0 ? List.<NodeReport>of() : picture.reports().values()) {
+            report.replicas()
+                    .computeIfPresent(
+                            shard,
+                            (_, replica) -> replica.report().term() == 0 || replica.epoch() == epoch
+                                    ? replica
+                                    : new NodeReport.Replica(
+                                            replica.node(), replica.report().asOutdated(), null, false, false));
+        }
+        return epoch;
+    }
+}

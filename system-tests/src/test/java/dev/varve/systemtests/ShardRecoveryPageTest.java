@@ -1,0 +1,170 @@
+package dev.varve.systemtests;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.cli.Console;
+import dev.varve.cli.Main;
+import dev.varve.protocol.ShardStatus;
+import dev.varve.storage.io.Ticker;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.PrintStream;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Runs every line of docs/operations/shard-recovery.md. The nodes are processes. */
+@Tag("proof")
+@Timeout(400)
+class ShardRecoveryPageTest {
+
+    private static final Path PAGE = Path.of("../docs/operations/shard-recovery.md");
+    private static final List<String> KEYS = List.of("apple", "kiwi", "melon", "tomato");
+    private static final List<String> LOST = List.of("n1", "n2");
+
+    @TempDir
+    private Path directory;
+
+    private String url = "";
+    private String secret = "";
+
+    private record Run(int exitCode, String out, String err) {}
+
+    /** Returns the blocks of commands, without the name of the program. */
+    private static Queue<List<String>> blocks() throws IOException {
+        return new ArrayDeque<>(Pattern.compile("(?s)```sh\n(.*?)```")
+                .matcher(Files.readString(PAGE))
+                .results()
+                .map(block -> block.group(1)
+                        .lines()
+                        .map(line -> line.replaceFirst("^varve ", "").replaceFirst(" +#.*", ""))
+                        .toList())
+                .toList());
+    }
+
+    private Run run(String line) {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        ByteArrayOutputStream err = new ByteArrayOutputStream();
+        Map<String, String> environment = Map.of(
+                "VARVE_URL",
+                url,
+                "VARVE_SECRET",
+                secret,
+                "HOME",
+                directory.resolve("home").toString());
+        Console console = new Console(
+                InputStream.nullInputStream(),
+                out,
+                new PrintStream(err, true, UTF_8),
+                false,
+                environment,
+                Ticker.system());
+        int exitCode = Main.PROGRAM.run(console, line.split(" ", -1));
+        return new Run(exitCode, out.toString(UTF_8), err.toString(UTF_8));
+    }
+
+    /** Returns all that the commands have printed. */
+    private String expect(int exitCode, List<String> lines) {
+        StringBuilder printed = new StringBuilder();
+        for (String line : lines) {
+            Run run = run(line);
+            assertThat(run.exitCode).as("%s: %s", line, run).isEqualTo(exitCode);
+            printed.append(run.err).append(run.out);
+        }
+        return printed.toString();
+    }
+
+    private boolean takesAdminSecret() {
+        try {
+            secret = Files.readAllLines(directory.resolve("n3/data/admin-secret"))
+                    .getLast();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return run("cluster status -o json --timeout 2s").out.contains("n3");
+    }
+
+    private boolean hasAllReplicas() {
+        Run list = run("shards list -o json");
+        return list.exitCode == 0
+                && ShardStatus.parse(list.out).shards().stream()
+                        .allMatch(shard -> shard.replicas().size() == 3
+                                && shard.replicas().stream().allMatch(ShardStatus.Replica::serves));
+    }
+
+    @Test
+    void theLastOfThreeNodesBringsTheClusterBack() throws Exception {
+        try (ClusterProcesses cluster = new ClusterProcesses(
+                directory,
+                ClusterProcesses.NAMES,
+                List.of(),
+                (_, _, listened) -> listened,
+                (_, jvm, arguments) -> Program.command(jvm, arguments))) {
+            try {
+                tellStory(cluster.start());
+            } catch (AssertionError e) {
+                throw new AssertionError(e.getMessage() + "\n" + cluster.logs(), e);
+            }
+        }
+    }
+
+    private void tellStory(ClusterProcesses cluster) throws IOException {
+        Queue<List<String>> blocks = blocks();
+        ServerProcess survivor = cluster.node("n3");
+        url = survivor.url();
+        expect(0, List.of("shards enable --preview --yes --paused", "shards split m"));
+        expect(0, KEYS.stream().map(key -> "put " + key + " " + key).toList());
+        expect(0, List.of("user add app --write app/"));
+        expect(0, List.of("cluster verify")); // So the survivor has all keys.
+        assertThat(expect(1, List.of("shards recover 0 --from n3 --yes"))).contains("needs no recovery");
+        for (String node : LOST) {
+            cluster.node(node).kill();
+        }
+        for (String node : LOST) {
+            cluster.node(node).wipe();
+        }
+
+        assertThat(expect(1, blocks.remove())).contains("n1", "n2");
+        survivor.kill();
+        survivor.launch();
+        survivor.await("the survivor takes its new admin secret", this::takesAdminSecret);
+        assertThat(expect(0, blocks.remove())).contains(quoted("The root is recovered"));
+        secret = "";
+        assertThat(expect(0, blocks.remove()))
+                .contains(quoted("Warning: later writes"), quoted("Shard 2 is recovered"));
+        KEYS.forEach(key -> assertThat(expect(0, List.of("get " + key))).startsWith(key));
+        expect(0, List.of("put later later"));
+
+        for (String node : LOST) {
+            cluster.node(node).launch();
+        }
+        LOST.forEach(node -> cluster.node(node).awaitReady());
+        expect(0, blocks.remove());
+        survivor.await("each shard has three replicas", this::hasAllReplicas);
+        expect(0, blocks.remove());
+        assertThat(blocks).isEmpty();
+
+        survivor.kill();
+        url = cluster.node("n1").url();
+        assertThat(expect(0, List.of("get later", "get tomato"))).contains("later", "tomato");
+    }
+
+    /** Returns the line of output in the page that begins with some words. */
+    private static String quoted(String words) throws IOException {
+        return Files.readAllLines(PAGE).stream()
+                .filter(line -> line.startsWith(words))
+                .findFirst()
+                .orElseThrow();
+    }
+}
