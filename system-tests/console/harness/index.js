@@ -10,7 +10,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test as nodeTest } from 'node:test';
 import { closeBrowser, openTab } from './browser.js';
-import { startCluster, startServer } from './servers.js';
+import { startCluster, startServer, startShardedCluster } from './servers.js';
 
 export { assertAccessible } from './accessibility.js';
 export { logIn } from './browser.js';
@@ -29,7 +29,10 @@ export const test = (name, body) => tests.push({ name, body, start: startServer 
 /** Adds a test on three nodes with users and TLS. */
 test.cluster = (name, body) => tests.push({ name: `${name} (three nodes)`, body, start: startCluster });
 
-/** Adds a test on each of the two. */
+/** Adds a test on four nodes with shards. Splits and moves outlast it. */
+test.sharded = (name, body) => tests.push({ name: `${name} (shards)`, body, start: startShardedCluster });
+
+/** Adds a test on the single server, and on the three nodes. */
 test.both = (name, body) => {
   test(name, body);
   test.cluster(name, body);
@@ -41,7 +44,8 @@ export async function runTests(only, screenshots) {
   assert.ok(chosen.length > 0, `No test matches ${only}`);
   let current;
   const stop = () => current?.server.then((server) => server.stop(), () => {});
-  const ordered = [startServer, startCluster].flatMap((start) => chosen.filter((each) => each.start === start));
+  const ordered = [startServer, startCluster, startShardedCluster]
+    .flatMap((start) => chosen.filter((each) => each.start === start));
   // node:test takes no further test once all of its tests have ended, so all are added at once.
   await Promise.all(ordered.map(({ name, body, start }) => nodeTest(name, { timeout: TEST_MS }, async () => {
     if (current?.start !== start) {

@@ -149,14 +149,14 @@ class Cluster extends Server {
   #options;
   #founders;
 
-  async found(options) {
+  async found(options, ids) {
     this.#options = options;
     await this.#certificate('ca', '/CN=varve authority');
     this.caFile = join(this.#files, 'ca.crt');
     this.ca = readFileSync(this.caFile);
     this.secret = (await execute(VARVE, ['secret'])).stdout.trim();
     writeFileSync(join(this.#files, 'first-admin'), `${ADMIN}:${this.secret}\n`, { mode: 0o600 });
-    for (const id of ['n1', 'n2', 'n3']) this.nodes.push(await Node.create(id, 'https'));
+    for (const id of ids) this.nodes.push(await Node.create(id, 'https'));
     this.#founders = [...this.nodes];
     for (const node of this.nodes) await this.#configure(node, '--bootstrap');
     await this.ready();
@@ -214,8 +214,15 @@ class Cluster extends Server {
 }
 
 /** Starts three nodes n1, n2 and n3 with TLS, on which every request needs a secret. */
-export async function startCluster(options = []) {
+export async function startCluster(options = [], ids = ['n1', 'n2', 'n3']) {
   const cluster = new Cluster();
-  await cluster.found(options);
+  await cluster.found(options, ids);
+  return cluster;
+}
+
+/** Starts four such nodes, and begins to enable shards. */
+export async function startShardedCluster() {
+  const cluster = await startCluster([], ['n1', 'n2', 'n3', 'n4']);
+  await cluster.call('POST', '/v1/shards/enable?preview=true');
   return cluster;
 }

@@ -51,6 +51,12 @@ export const VIEWS = [
     dialogs: ['Add a node', /^Make leader/, /^Remove/, 'Compare'],
   },
   {
+    name: 'shards',
+    address: '#/shards',
+    parts: (page) => [page.getByText('There are no shards')],
+    dialogs: [],
+  },
+  {
     name: 'storage',
     address: '#/storage',
     parts: (page) => [table(page, 'Space by prefix'), table(page, 'Live and dead bytes'),

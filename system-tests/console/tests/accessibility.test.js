@@ -75,8 +75,8 @@ test('the pages of an empty server are accessible, and the keyboard reaches them
   const navigation = page.getByRole('navigation', { name: 'Pages' });
   const contents = {
     Keys: 'The store is empty', Live: 'Changes appear here', Load: 'Busiest keys', Events: 'node1',
-    Cluster: 'This is a single server', Storage: 'The store is empty', Backups: 'No backup has been reported',
-    Users: 'Requests need no secret', Overview: 'Findings',
+    Cluster: 'This is a single server', Shards: 'There are no shards', Storage: 'The store is empty',
+    Backups: 'No backup has been reported', Users: 'Requests need no secret', Overview: 'Findings',
   };
   for (const [name, content] of Object.entries(contents)) {
     await tabTo(page, navigation.getByRole('link', { name }));

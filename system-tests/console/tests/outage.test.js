@@ -22,6 +22,7 @@ const NEWS = {
   events: (page) => page.getByText(`Keys that begin with gone/${round}/`),
   cluster: (page, leader) => page.getByRole('listitem').filter({ has: page.getByRole('heading', { name: leader }) })
     .getByText('leader', { exact: true }),
+  shards: (page) => page.getByText('There are no shards'),
   storage: (page, leader, scrubs) => page.getByText('Scrubs', { exact: true }).locator('..')
     .getByText(String(scrubs), { exact: true }),
   backups: (page) => page.getByRole('heading', { name: '/mnt/after-the-kill' }),

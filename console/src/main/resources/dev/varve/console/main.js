@@ -10,7 +10,7 @@ import { View, address, href } from './lib/view.js';
 /** @typedef {{show: (view: View) => unknown, right?: 'monitor' | 'admin'}} Page */
 
 // All pages load at once, so that navigation works while the server is down.
-const TITLES = ['Overview', 'Keys', 'Live', 'Load', 'Events', 'Cluster', 'Storage', 'Backups', 'Users'];
+const TITLES = ['Overview', 'Keys', 'Live', 'Load', 'Events', 'Cluster', 'Shards', 'Storage', 'Backups', 'Users'];
 const PAGES = TITLES.map((title) => {
   const name = title.toLowerCase();
   /** @type {Promise<Page | null>} */

@@ -25,6 +25,7 @@ export interface Cluster {
   level: number;
   oldestVersion: string;
   members: Member[];
+  sharded?: boolean;
   certificates: { id: string; port: string; expires: string; expired: boolean }[];
 }
 
@@ -33,6 +34,7 @@ export interface Comparison {
   revision: number | null;
   nodes: { id: string; entries: number | null; digest: string | null; trouble: string | null }[];
   differences: { id: string; start: string; end: string }[];
+  shards?: (Comparison & { shard: number })[];
 }
 
 export interface Finding {
@@ -82,7 +84,12 @@ export interface Busy extends Load {
 export type BusyList = 'keys' | 'prefixes' | 'users' | 'clients';
 
 export interface Top {
-  windows: (Load & Record<BusyList, Busy[]> & { seconds: number; coveredMillis: number })[];
+  windows: (Load & Record<BusyList, Busy[]> & {
+    seconds: number;
+    coveredMillis: number;
+    shards?: (Load & { id: number; middle: KeyBound | null })[];
+    spanning?: Load;
+  })[];
 }
 
 export interface SlowRequest {
@@ -171,4 +178,65 @@ export interface ServerEvent {
 export interface EventList {
   events: ServerEvent[];
   more: boolean;
+}
+
+export interface Replica {
+  node: string;
+  state: string;
+  sizeBytes: number;
+  lag: number;
+  trouble: string | null;
+}
+
+export interface Shard {
+  id: number;
+  start: KeyBound | null;
+  end: KeyBound | null;
+  leader: string | null;
+  sizeBytes: number;
+  replicas: Replica[];
+}
+
+export interface ShardNode {
+  id: string;
+  answers: boolean;
+  replicas: number;
+  replicaLimit: number;
+  roomBytes: number;
+  diskBytes: number;
+  zone: string | null;
+  draining: boolean;
+  votes: boolean;
+  silentSeconds: number;
+}
+
+export interface Job {
+  number: number;
+  kind: string;
+  step: string;
+  shard: number;
+  child?: number | null;
+  at: KeyBound | null;
+  from: string | null;
+  to: string | null;
+  started: string;
+  ended?: string | null;
+  doneBytes: number;
+  totalBytes: number;
+  note: string | null;
+  rule: string | null;
+}
+
+export interface Shards {
+  replicas: number;
+  shards: Shard[];
+  kept: KeyBound[];
+  jobs: Job[];
+  nodes: ShardNode[];
+  balancer: {
+    paused: boolean;
+    splitBytes: number;
+    replaceAfterSeconds: number;
+    obstacles: { cause: string; text: string }[];
+  } | null;
 }

@@ -5,8 +5,9 @@ import { count, dateTime } from './format.js';
 import { badge, table } from './ui.js';
 /** @import { KeyBound, ServerEvent } from './answers.js' */
 
-/** @param {KeyBound} bound */
-const key = (bound) => [h('span', 'mono', member(bound, 'key')), bound.cut && '…'];
+/** Shows a key that may be cut or hidden. @param {KeyBound} bound @param {string} [name] of its member */
+export const keyBound = (bound, name = 'key') =>
+  (bound.hidden ? h('span', 'muted', '(hidden)') : h('span', 'mono', member(bound, name), bound.cut && '…'));
 
 /** Whether a range has exactly the keys that begin with its start. @param {KeyBound} start @param {KeyBound} end */
 function isPrefix(start, end) {
@@ -18,8 +19,9 @@ function isPrefix(start, end) {
 /** @param {NonNullable<ServerEvent['range']>} range */
 function keys({ start, end }) {
   if (start?.hidden || end?.hidden) return 'Keys that you may not read';
-  if (start && end && isPrefix(start, end)) return ['Keys that begin with ', key(start)];
-  return start || end ? ['Keys', start && [' from ', key(start)], end && [' before ', key(end)]] : 'All keys';
+  if (start && end && isPrefix(start, end)) return ['Keys that begin with ', keyBound(start)];
+  if (!start && !end) return 'All keys';
+  return ['Keys', start && [' from ', keyBound(start)], end && [' before ', keyBound(end)]];
 }
 
 /** The sentence of an event, and below it what the sentence leaves out. @param {ServerEvent} event */

@@ -8,6 +8,9 @@ export const decimal = (n) => (n >= 99.95 ? count(n) : String(+n.toFixed(n < 1 ?
 /** @param {number} n @param {string} noun */
 export const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`;
 
+/** Such as "a, b, and c". @param {string[]} words */
+export const listed = (words) => new Intl.ListFormat('en-US').format(words);
+
 /** @param {number} bytes */
 export function size(bytes) {
   const power = Math.min(5, Math.floor(Math.log2(Math.max(1, bytes)) / 10));

@@ -18,7 +18,7 @@ export const bar = (...parts) => h('div', 'bar', parts.map(([share, color]) =>
 export function role(cluster, member) {
   if (!member.reachable) return badge('bad', 'unreachable');
   if (!cluster.cluster) return badge('good', 'single server');
-  if (member.id === cluster.leader) return badge('good', 'leader');
+  if (member.id === cluster.leader) return badge('good', cluster.sharded ? 'root leader' : 'leader');
   if (!member.voter) return badge('', member.learner ? 'learner' : 'joining');
   return badge(member.role === 'follower' ? '' : 'warn', member.role);
 }

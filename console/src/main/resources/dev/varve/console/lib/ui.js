@@ -44,7 +44,7 @@ export function amount(text) {
 /**
  * @template T
  * @param {string} label
- * @param {[string, (row: T) => Child, string?][]} columns title, cell, and classes: `num`, `wide` (not on phones)
+ * @param {[Child, (row: T) => Child, string?][]} columns title, cell, and classes: `num`, `wide` (not on phones)
  * @param {T[]} rows
  * @param {(row: T) => string} [key] identifies a row across refreshes
  */
@@ -73,11 +73,12 @@ export function toast(...text) {
  * @param {Child} [options.body]
  * @param {() => Action} [options.action] called after each input; its commands are shown
  * @param {string} [options.submit] the label of the main button; without it, the dialog has only "Close"
+ * @param {string} [options.close] the label of the other button
  * @param {boolean} [options.danger]
  * @param {(action: Action) => unknown} [options.run]
  * @returns {Promise<boolean>} whether `run` has succeeded
  */
-export function dialog({ title, body, action, submit, danger, run }) {
+export function dialog({ title, body, action, submit, close = submit ? 'Cancel' : 'Close', danger, run }) {
   const shell = h('div', 'stack');
   const result = h('div', { class: 'stack', role: 'alert' });
   const main = h('button', danger ? 'primary danger' : 'primary', submit);
@@ -103,7 +104,7 @@ export function dialog({ title, body, action, submit, danger, run }) {
     main.ariaDisabled = null;
     refresh();
   }
-  const cancel = button(submit ? 'Cancel' : 'Close', () => box.close());
+  const cancel = button(close, () => box.close());
   const box = h('dialog', { 'aria-label': title },
     h('form', { class: 'stack', onsubmit, oninput: refresh, onclick: refresh },
       h('h2', null, title), body, shell, result, h('div', 'row end', cancel, submit && main)));

@@ -1,6 +1,7 @@
 // Cluster: the nodes, and changes of the members.
 import { History } from '../lib/history.js';
 import { bar, findings, known, lag, micros, role, tone } from '../lib/nodes.js';
+import { NO_ROOT_LEADER } from '../lib/shards.js';
 import {
   badge, button, card, count, dateTime, dialog, empty, facts, field, h, json, may, needs, note, plural, problem,
   relative, render, size, table, toast,
@@ -13,15 +14,28 @@ export const right = 'monitor';
 const change = (path, query, words, method = 'POST') =>
   ({ call: { method, path: `v1/cluster/${path}`, query }, varve: ['cluster', ...words] });
 
-/** @param {Comparison} c */
-const comparison = (c) => (c.nodes.length ? [
-  c.equal ? note('good', `All nodes have the same data as of revision ${c.revision}.`)
-    : note('bad', c.differences.length ? 'The nodes differ.' : 'Not all nodes could be compared.'),
-  table('Comparison', [['Node', (n) => n.id], ['Digest', (n) => n.trouble ?? h('code', null, n.digest)],
+/** @param {Comparison} c @param {string} label */
+const digests = (c, label) => [
+  table(label, [['Node', (n) => n.id], ['Digest', (n) => n.trouble ?? h('code', null, n.digest)],
     ['Entries', (n) => known(n.entries, count), 'num']], c.nodes),
   c.differences.map((d) => d.start + d.end
-    && h('p', null, `${d.id} differs from key ${d.start} up to ${d.end} (hexadecimal).`)),
-] : empty('This node has made no comparison since its start.'));
+    && h('p', null, `${d.id} differs from key ${d.start} up to ${d.end} (hexadecimal).`))];
+
+/** With shards, only the groups with a problem get a table. @param {Comparison} c */
+function comparison(c) {
+  if (c.nodes.length === 0) return empty('This node has made no comparison since its start.');
+  const differs = [c, ...c.shards ?? []].some((group) => group.differences.length > 0);
+  const failure = note('bad', differs ? 'The nodes differ.' : 'Not all nodes could be compared.');
+  if (!c.shards) {
+    return [c.equal ? note('good', `All nodes have the same data as of revision ${c.revision}.`) : failure,
+      digests(c, 'Comparison')];
+  }
+  if (c.equal) return note('good', `The replicas of the root and of ${plural(c.shards.length, 'shard')} are equal.`);
+  const group = (/** @type {Comparison} */ each, /** @type {string} */ name) =>
+    [h('h3', null, name), digests(each, name)];
+  return [failure, (c.differences.length > 0 || c.nodes.some((n) => n.trouble)) && group(c, 'Root'),
+    c.shards.filter((each) => !each.equal).map((each) => group(each, `Shard ${each.shard}`))];
+}
 
 /** @param {View} view */
 export function show(view) {
@@ -47,7 +61,9 @@ export function show(view) {
     const learner = h('input', { type: 'checkbox' });
     return act({ title: 'Add a node', submit: 'Add', body: [
       h('p', null, 'Start the node with an empty directory, a new --node-id, and a member in --peers.'),
-      field('Node id', id), h('label', 'row', learner, 'As a learner, which has all data but does not vote')],
+      field('Node id', id), h('label', 'row', learner, cluster?.sharded
+        ? 'As a learner, which holds shards but does not vote in the root'
+        : 'As a learner, which has all data but does not vote')],
     action: () => change('members', { id: id.value.trim(), learner: learner.checked },
       ['add', id.value.trim(), ...(learner.checked ? ['--learner'] : [])]),
     }, 'The node may join now. It becomes a member when it has caught up.');
@@ -66,12 +82,17 @@ export function show(view) {
     }, submit);
     return h('div', 'row',
       c.leader && m.voter && m.reachable && id !== c.leader && offer('Make leader', `Transfer leadership to ${id}`,
-        'Writes wait for a moment during the election.', change('transfer-leadership', { to: id }, ['transfer', id])),
+        c.sharded ? 'The node then leads the root. The shards keep their own leaders.'
+          : 'Writes wait for a moment during the election.',
+        change('transfer-leadership', { to: id }, ['transfer', id])),
       m.learner && offer('Promote', `Promote ${id}`, 'The learner then votes, and counts in the majority.',
         change(`members/${encodeURIComponent(id)}/promote`, {}, ['promote', id])),
       voters.length > 0 && offer('Remove', `Remove ${id}`, [
         h('p', null, `${plural(voters.length, 'voter')} will remain. To join again, ${id} needs an empty directory.`),
-        running * 2 <= voters.length && note('bad', 'Too few of them are reachable: the cluster would stop.'),
+        c.sharded && h('p', null, 'The node must have no replicas of shards. ',
+          h('a', { href: '#/shards' }, 'Drain it first'), '.'),
+        running * 2 <= voters.length
+          && note('bad', `Too few of them are reachable: the ${c.sharded ? 'root' : 'cluster'} would stop.`),
         id === c.node && note('warn', 'This node serves the console. Continue on another node afterwards.'),
       ], change('members', { id }, ['remove', id], 'DELETE'), true));
   }
@@ -98,10 +119,13 @@ export function show(view) {
     const running = voters.filter((m) => m.reachable).length;
     const general = found?.findings.filter((f) => !f.node && tone(f)) ?? [];
     render(view.tools, c.cluster && may('admin') && button('Add a node', add, 'primary'));
-    render(picture, c.cluster && !c.leader && !general.length && note('bad', 'The cluster has no leader.'),
+    render(picture, c.cluster && !c.leader && !general.length
+      && note('bad', c.sharded ? NO_ROOT_LEADER : 'The cluster has no leader.'),
       h('div', 'card', facts([['Cluster', c.cluster ?? 'none'],
         !!c.cluster && ['Voters', `${running} of ${voters.length} reachable, ${(voters.length >> 1) + 1} needed`],
         !!c.cluster && ['Term', count(c.term)], ['Level', `${c.level}, needs version ${c.oldestVersion}`]]),
+      c.sharded && h('p', 'muted', 'Leader and voters are those of the root, which has the members and users. ',
+        h('a', { href: '#/shards' }, 'Each shard'), ' has its own.'),
       findings(general)),
       h('ul', { class: c.leader ? 'nodes led' : 'nodes', 'aria-label': 'Nodes' },
         [...c.members].sort((a, b) => +(b.id === c.leader) - +(a.id === c.leader)).map((m) => node(c, m))),

@@ -15,6 +15,7 @@ const STAGES = {
   reading: ['reading the request', 5], memory: ['waiting for memory', 6], leader: ['waiting for the leader', 7],
   key: ['waiting for other writes of the key', 3], disk: ['waiting for the disk', 1],
   replicas: ['waiting for replicas', 2], pacing: ['write pacing', 8], sending: ['sending the answer', 0],
+  lock: ['waiting for locks in other shards', 3], prepare: ['waiting for other shards to prepare', 2],
   other: ['other work', 4],
 };
 /** @param {{stage: string}} s */

@@ -6,7 +6,7 @@ import {
 } from './keys/frame.js';
 import { disks } from './storage/disks.js';
 import { space } from './storage/space.js';
-/** @import { Damage, Findings } from '../lib/answers.js' */
+/** @import { Damage, Findings, Usage } from '../lib/answers.js' */
 
 export const right = 'monitor';
 
@@ -16,8 +16,14 @@ export function show(view) {
   const history = new History(view);
   /** @type {import('./storage/disks.js').Count | undefined} */
   let all;
-  const prefixes = space(view, ({ bytes }) => history.refresh().then(() =>
-    render(files, disks(history, all = { bytes, time: dateTime(Date.now()).slice(11), samples: {} })), () => {}));
+  let sharded = false;
+  /** With shards a node has only some of the keys, so their count says nothing about its files. @param {Usage} usage */
+  async function counted({ bytes }) {
+    [{ sharded }] = await Promise.all([view.get('v1/cluster'), history.refresh()]);
+    all = sharded ? undefined : { bytes, time: dateTime(Date.now()).slice(11), samples: {} };
+    render(files, disks(history, all, sharded));
+  }
+  const prefixes = space(view, (usage) => counted(usage).catch(() => {}));
   view.root.append(warnings, prefixes.element, h('div', 'grid', files, damage));
   view.onchange = prefixes.update;
   let running = false;
@@ -42,7 +48,7 @@ export function show(view) {
   }, () => (running ? 1000 : 10000));
   view.poll(async () => {
     await history.refresh();
-    render(files, disks(history, all));
+    render(files, disks(history, all, sharded));
     /** @type {Findings} */
     const found = await view.get('v1/admin/findings', { nodes: 'all' });
     const list = found.findings.filter((f) => tone(f) && /^disk|damage/.test(f.id) && !aboutBackups(f));

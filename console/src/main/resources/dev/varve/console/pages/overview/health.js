@@ -1,13 +1,12 @@
 // The first sentence of the overview: the worst problem, and what it means for clients.
-import { count, plural } from '../../lib/format.js';
+import { count, listed, plural } from '../../lib/format.js';
 import { tone } from '../../lib/nodes.js';
-/** @import { Cluster, Finding, Member } from '../../lib/answers.js' */
-
-const listed = new Intl.ListFormat('en-US');
+import { NO_ROOT_LEADER, leaderless, spareReplicas } from '../../lib/shards.js';
+/** @import { Cluster, Finding, Member, Shard } from '../../lib/answers.js' */
 
 /** @param {Member[]} silent */
 const doNotAnswer = (silent) =>
-  `${listed.format(silent.map((m) => m.id))} ${silent.length === 1 ? 'does' : 'do'} not answer.`;
+  `${listed(silent.map((m) => m.id))} ${silent.length === 1 ? 'does' : 'do'} not answer.`;
 
 /** How many more voters may fail. A node that has never answered may be a voter. @param {Member[]} members */
 function spareVoters(members) {
@@ -16,28 +15,39 @@ function spareVoters(members) {
   return working.length - (Math.floor(voters.length / 2) + 1);
 }
 
-/** @param {number} spare */
-function outlook(spare) {
-  if (spare < 0) return 'Too few voters are left, so writes stop.';
-  return `Writes go on; ${spare ? `${count(spare + 1)} more failures stop` : 'one more failure stops'} them.`;
+/** @param {number} spare @param {boolean} sharded */
+function outlook(spare, sharded) {
+  if (spare < 0) return sharded ? 'A shard has too few replicas left.' : 'Too few voters are left, so writes stop.';
+  const failures = spare ? `${count(spare + 1)} more failures` : 'one more failure';
+  return `Writes go on; ${failures} ${sharded ? 'can stop a shard' : spare ? 'stop them' : 'stops them'}.`;
 }
 
-/** Returns the tone and the text. @param {Cluster} status @param {Finding[]} found the worst first */
-export function health({ cluster, leader, members }, found) {
+/** Says what has no leader; empty if nothing lacks one. @param {Cluster} status @param {Shard[]} shards */
+function outage({ cluster, leader, sharded }, shards) {
+  if (!cluster || leader) return leaderless(shards);
+  if (!sharded) return 'The cluster has no leader, so it takes no writes.';
+  return `${leaderless(shards)} ${NO_ROOT_LEADER}`.trim();
+}
+
+/**
+ * Returns the tone and the text.
+ * @param {Cluster} status @param {Finding[]} found the worst first @param {Shard[]} shards
+ */
+export function health(status, found, shards = []) {
+  const { cluster, leader, members } = status;
+  const sharded = shards.length > 0;
   const silent = members.filter((m) => !m.reachable);
   const problems = found.filter((f) => tone(f) && !(f.id === 'silent-node' && silent.some((m) => m.id === f.node)));
   /** @param {number} n */
   const more = (n) => (n > 0 ? ` And ${plural(n, 'more problem')}.` : '');
   const [first] = problems;
-  if (cluster && !leader) {
-    const cause = silent.length ? `${doNotAnswer(silent)} ` : '';
-    return ['bad', `${cause}The cluster has no leader, so it takes no writes.`];
-  }
+  if (outage(status, shards)) return ['bad', (silent.length ? `${doNotAnswer(silent)} ` : '') + outage(status, shards)];
   if (silent.length && first?.severity !== 'error') {
-    const spare = spareVoters(members);
-    return [spare < 0 ? 'bad' : 'warn', `${doNotAnswer(silent)} ${outlook(spare)}${more(problems.length)}`];
+    const spare = sharded ? Math.min(...shards.map(spareReplicas)) : spareVoters(members);
+    return [spare < 0 ? 'bad' : 'warn', `${doNotAnswer(silent)} ${outlook(spare, sharded)}${more(problems.length)}`];
   }
   if (first) return [tone(first), first.message + more(problems.length - 1 + silent.length)];
-  return ['good', cluster ? `The cluster is healthy: ${plural(members.length, 'node')}, and ${leader} leads.`
-    : 'The server is healthy.'];
+  if (!cluster) return ['good', 'The server is healthy.'];
+  const rest = sharded ? ` and ${plural(shards.length, 'shard')}` : `, and ${leader} leads`;
+  return ['good', `The cluster is healthy: ${plural(members.length, 'node')}${rest}.`];
 }

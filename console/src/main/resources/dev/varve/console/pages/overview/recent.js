@@ -10,12 +10,13 @@ const DAY_MS = 86_400_000;
 const LISTED_EVENTS = 5;
 
 /** Each group has its own limit, so that frequent deletes or backups cannot displace an election. */
-const GROUPS = ['election,start,member', 'user,backup,restore,delete'];
+const GROUPS = ['election,start,member', 'user,backup,restore,delete,shard'];
 const GROUP_EVENTS = 200;
 
 /** Kind and action of failures, and their name. @type {[RegExp, string][]} */
 const FAILURES = [
-  [/^election (lost|again)/, 'lost leader'], [/^start/, 'unclean restart'], [/^backup/, 'backup failure']];
+  [/^election (lost|again)/, 'lost leader'], [/^start/, 'unclean restart'], [/^backup/, 'backup failure'],
+  [/^shard cancel/, 'cancelled move'], [/^shard refill/, 'lost replica']];
 
 /** Returns the newest events, oldest first. @param {View} view */
 export async function recentEvents(view) {

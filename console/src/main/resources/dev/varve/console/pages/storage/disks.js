@@ -30,8 +30,8 @@ function divide({ fileBytes: files, liveBytes: stored, keptLogBytes: log }, coun
     shares: [counted, typeof log === 'number' ? rest - dead : 0, dead] };
 }
 
-/** @param {import('../../lib/history.js').History} history @param {Count} [all] */
-export function disks(history, all) {
+/** @param {import('../../lib/history.js').History} history @param {Count} [all] @param {boolean} [sharded] */
+export function disks(history, all, sharded) {
   const rows = [...history.nodes.keys()].map((node) => {
     const now = history.last(node);
     if (all && now.fileBytes !== undefined) all.samples[node] ??= now;
@@ -50,7 +50,8 @@ export function disks(history, all) {
       ['Dead', (r) => known(r.dead, bound('≥ ')), 'num'],
       ['Free disk', (r) => known(r.free, size), 'num wide']], rows, (r) => r.node),
     h('small', null,
-      all ? `As counted at ${all.time}.` : 'Without a count of all keys, Live includes log and old values.',
+      all ? `As counted at ${all.time}.`
+        : `${sharded ? 'With shards' : 'Without a count of all keys'}, Live includes log and old values.`,
       ' Log is kept on purpose: for recovery, watches, the archive, and nodes that were away.',
       ' Dead bytes are old values and deleted keys. The server reclaims them by itself.'));
 }

@@ -1,0 +1,33 @@
+// What several pages say about shards.
+import { count, listed } from './format.js';
+/** @import { Replica, Shard } from './answers.js' */
+
+/** A sentence names at most so many shards. */
+const NAMED_MAX = 5;
+
+/** Whether its node is silent, lacks it, or cannot run it. @param {Replica} replica */
+export const isLost = ({ state }) => ['missing', 'failed', 'silent'].includes(state);
+
+/** The replicas that count in the majority. @param {Shard} shard */
+export const members = ({ replicas }) => replicas.filter(({ state }) => state !== 'joining' && state !== 'leaving');
+
+/** How many more replicas may fail before the shard loses its majority. @param {Shard} shard */
+export const spareReplicas = (shard) =>
+  shard.replicas.filter(({ state }) => ['leader', 'follower', 'behind'].includes(state)).length
+    - (Math.floor(members(shard).length / 2) + 1);
+
+/** Such as "Shard 2 has" or "Shards 2 and 5 have". @param {Shard[]} shards */
+export function shardsHave(shards) {
+  if (shards.length === 1) return `Shard ${shards[0].id} has`;
+  return shards.length > NAMED_MAX ? `${count(shards.length)} shards have`
+    : `Shards ${listed(shards.map(({ id }) => id).sort((a, b) => a - b).map(String))} have`;
+}
+
+/** Says which shards have no leader; empty if all have one. @param {Shard[]} shards */
+export function leaderless(shards) {
+  const stopped = shards.filter(({ leader }) => !leader);
+  return stopped.length === 0 ? ''
+    : `${shardsHave(stopped)} no leader, so ${stopped.length === 1 ? 'its' : 'their'} keys are unavailable.`;
+}
+
+export const NO_ROOT_LEADER = 'The root has no leader, so changes of users, members and shards wait.';

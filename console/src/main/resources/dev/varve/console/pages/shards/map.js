@@ -1,0 +1,109 @@
+// The drawing of shards by node, and the table of the nodes.
+import { h } from '../../lib/dom.js';
+import { keyBound } from '../../lib/events.js';
+import { count, decimal, size } from '../../lib/format.js';
+import { bar } from '../../lib/nodes.js';
+import { isLost } from '../../lib/shards.js';
+import { amount, badge, card, table } from '../../lib/ui.js';
+import { isRunning } from './jobs.js';
+/** @import { Replica, Shard, ShardNode } from '../../lib/answers.js' */
+/** @import { Actions } from './actions.js' */
+
+const PAGE_SHARDS = 50;
+
+/** With more nodes, their names stand upright. */
+const LEVEL_NAMES_MAX = 8;
+
+/** The sign and the class of each tile, by its meaning. */
+const TILES = {
+  leads: ['L', 'leads'], follows: ['', 'good'], 'catches up': ['+', 'warn'], 'waits for a leader': ['?', 'warn'],
+  leaves: ['−', ''], 'is lost': ['!', 'bad'],
+};
+
+/** @param {Shard} shard @param {Replica} replica @returns {keyof TILES} */
+function meaning({ leader }, replica) {
+  const { state } = replica;
+  if (isLost(replica)) return 'is lost';
+  if (state === 'leaving') return 'leaves';
+  if (!leader && (state === 'follower' || state === 'behind')) return 'waits for a leader';
+  return state === 'leader' ? 'leads' : state === 'follower' ? 'follows' : 'catches up';
+}
+
+/** @param {Shard} shard @param {string} node */
+function tile(shard, node) {
+  const replica = shard.replicas.find((each) => each.node === node);
+  if (!replica) return null;
+  const words = meaning(shard, replica);
+  const [sign, style] = TILES[words];
+  const title = [`${node}: ${replica.state}`, !isLost(replica) && size(replica.sizeBytes),
+    replica.lag > 0 && `lag ${count(replica.lag)}`, replica.trouble].filter(Boolean).join(', ');
+  return h('span', { class: `tile ${style}`, role: 'img', 'aria-label': `${node} ${words}`, title }, sign);
+}
+
+const legend = () => h('div', 'legend', Object.entries(TILES).map(([words, [sign, style]]) =>
+  h('span', null, h('span', { class: `tile ${style}`, 'aria-hidden': true }, sign), ' ', words)));
+
+/** @param {Shard} shard */
+const keys = ({ start, end }) => (start || end
+  ? [start && ['from ', keyBound(start), end && ' to '], end && ['below ', keyBound(end)]] : 'all keys');
+
+/** @param {number} n */
+export const perSecond = (n) => `${n < 10 ? decimal(n) : count(n)}\xa0/s`;
+
+/** A number above its bar. @param {string} text @param {number} share @param {number} color */
+const measure = (text, share, color) => [amount(text), bar([share, color])];
+
+/** @param {View} view @param {Actions} actions */
+export function mapCard(view, actions) {
+  const { status: { shards, nodes, jobs, kept }, load } = actions;
+  const largest = Math.max(1, ...shards.map((shard) => shard.sizeBytes));
+  const busiest = Math.max(1, ...shards.map((shard) => load.of(shard)));
+  const bySize = view.text('by') === 'size';
+  const weight = (/** @type {Shard} */ shard) =>
+    (bySize ? shard.sizeBytes : view.text('by') === 'load' ? load.of(shard) : 0);
+  const pages = Array.from({ length: Math.ceil(shards.length / PAGE_SHARDS) }, (_, i) => i * PAGE_SHARDS);
+  const first = pages.find((n) => String(n) === view.text('skip')) ?? 0;
+  const rows = shards.toSorted((a, b) => weight(b) - weight(a)).slice(first, first + PAGE_SHARDS);
+  /** @param {Shard} shard */
+  function tools(shard) {
+    const job = jobs.find((each) => isRunning(each) && (each.shard === shard.id || each.child === shard.id));
+    return job ? badge('', `job ${job.number}`) : h('div', 'row end', actions.split(shard), actions.move(shard));
+  }
+  /** @param {ShardNode} node @returns {[Child, (shard: Shard) => Child, string]} */
+  const column = ({ id, answers }) =>
+    [h('span', answers ? null : 'silent', id), (shard) => tile(shard, id), 'place'];
+  return card('Shards by node', view.tabs('by', [['keys', 'By key'], ['size', 'Largest'], ['load', 'Busiest']]),
+    h('div', nodes.length > LEVEL_NAMES_MAX ? 'map upright' : 'map', table('Shards by node', [
+      ['Shard', (shard) => [h('b', null, shard.id), h('small', 'brief', keys(shard))], 'name'],
+      ...nodes.map(column),
+      ['Size', (shard) => measure(size(shard.sizeBytes), shard.sizeBytes / largest, 2), bySize ? 'num' : 'num wide'],
+      ['Requests', (shard) => measure(perSecond(load.of(shard)), load.of(shard) / busiest, 1),
+        bySize ? 'num wide' : 'num'],
+      ['', tools, 'num'],
+    ], rows, (shard) => String(shard.id))),
+    h('div', 'head', legend(), pages.length > 1 && view.tabs('skip', pages.map((n) =>
+      [String(n), `${n + 1}–${Math.min(shards.length, n + PAGE_SHARDS)}`]))),
+    kept.length > 0 && h('details', null, h('summary', null, `Prefixes that are never split: ${count(kept.length)}`),
+      h('p', 'row', kept.map((prefix) => keyBound(prefix, 'prefix')))));
+}
+
+/** @param {ShardNode} node */
+function state({ answers, draining, replicas, votes }) {
+  return [!answers && badge('bad', 'silent'), ' ',
+    draining && (replicas > 0 || votes ? badge('warn', 'draining') : badge('good', 'drained'))];
+}
+
+/** @param {Actions} actions */
+export function nodesCard(actions) {
+  const { status: { shards, nodes }, load } = actions;
+  const led = (/** @type {ShardNode} */ node) => shards.filter((shard) => shard.leader === node.id);
+  return card('Nodes', null, h('div', 'map', table('Nodes', [
+    ['Node', (node) => [h('b', null, node.id), ' ', h('small', null, node.zone), ' ', state(node)], 'name'],
+    ['Replicas', (node) => count(node.replicas) + (node.answers ? ` of ${node.replicaLimit}` : ''), 'num'],
+    ['Leads', (node) => count(led(node).length), 'num wide'],
+    ['Requests it leads', (node) => perSecond(led(node).reduce((n, shard) => n + load.of(shard), 0)), 'num wide'],
+    ['Disk', (node) => (node.answers
+      ? measure(`${size(node.roomBytes)} free`, 1 - node.roomBytes / Math.max(1, node.diskBytes), 2) : '–'), 'num'],
+    ['', (node) => actions.drain(node), 'num'],
+  ], nodes, (node) => node.id)));
+}

@@ -1,0 +1,149 @@
+// The page Shards with prepared answers. sharded.test.js has a real cluster.
+import assert from 'node:assert/strict';
+import { openDialog, press, submit } from '../harness/actions.js';
+import { assertAccessible, eventually, test } from '../harness/index.js';
+import { Scene } from '../harness/scene.js';
+
+const says = (page, text) => page.locator('.health').getByText(text, { exact: true }).waitFor();
+const problems = (page) => page.getByRole('list', { name: 'Problems' });
+const rows = (page) => page.getByRole('table', { name: 'Shards by node' }).locator('tbody tr');
+const tiles = (row) => row.getByRole('img').evaluateAll((all) => all.map((tile) => tile.ariaLabel));
+const command = async (dialog) => (await dialog.locator('[data-command=varve]').innerText()).replace(/ --url .*/, '');
+
+test('Shards draws each replica on its node, with sizes, load and jobs', async ({ open }) => {
+  const scene = new Scene(5, ['<img src=x>', 'm', 't']);
+  scene.status.shards[3].start = scene.status.shards[2].end = { hidden: true };
+  scene.status.shards[0].replicas.push({ node: 'n5', state: 'joining', sizeBytes: 0, lag: -1, trouble: null });
+  scene.status.kept.push({ prefix64: '/wA=' });
+  scene.addJob({ shard: 1, from: 'n3', to: 'n5', rule: 'spread' });
+  const page = await scene.show(await open('#/users'));
+  await rows(page).nth(1).getByText(/^114\s\/s$/).waitFor();
+
+  assert.deepEqual(await tiles(rows(page).first()), ['n1 leads', 'n2 follows', 'n3 follows', 'n5 catches up']);
+  assert.deepEqual((await rows(page).locator('small').allInnerTexts()).map((text) => text.trim()),
+    ['below <img src=x>', 'from <img src=x> to below m', 'from m to below (hidden)', 'from (hidden)']);
+  assert.equal(await rows(page).first().getByRole('button').count(), 0);
+  await page.getByRole('row', { name: /Move shard 1 from n3 to n5.*spread.*Copying the data 1.0\sGiB of 4.0\sGiB/ })
+    .waitFor();
+  await page.getByText('Prefixes that are never split: 1').click();
+  await page.getByText('\\xff\\x00').waitFor();
+  await page.getByRole('link', { name: 'Largest' }).click();
+  await eventually(async () => assert.deepEqual(await rows(page).locator('b').allInnerTexts(), ['4', '2', '3', '1']));
+  await assertAccessible(page);
+});
+
+test('Shards lists 480 shards on 30 nodes in parts, and offers no change without admin', async ({ server, open }) => {
+  const scene = new Scene(30, Array.from({ length: 479 }, (_, i) => `key/${1000 + i}`));
+  scene.silence('n7');
+  const secret = await server.addUser('max', [{ monitor: true }]);
+  const page = await scene.show(await open('#/users', { secret }));
+  await says(page, '48 shards have lost a replica, because n7 does not answer.');
+  assert.equal(await rows(page).count(), 50);
+
+  await page.getByRole('link', { name: '451–480' }).click();
+  await rows(page).last().getByText('from key/1478').waitFor();
+  await page.getByText('Changing the shards needs the right admin').waitFor();
+  assert.equal(await page.locator('#page').getByRole('button').count(), 0);
+});
+
+test('Shards names lost replicas and missing leaders, and proposes a node in the lost zone', async ({ open }) => {
+  const scene = new Scene(6, ['g', 'n']);
+  scene.silence('n2');
+  const page = await scene.show(await open('#/users'));
+  await says(page, 'Shards 1 and 2 have lost a replica, because n2 does not answer.');
+  await problems(page).getByText(/One more failure can stop a shard.*The balancer does that in 7\smin/).waitFor();
+
+  const dialog = await openDialog(page, 'Move shard 1: from n2');
+  assert.equal(await command(dialog), 'varve shards move 1 --from=n2 --to=n5');
+  await assertAccessible(page);
+  await dialog.getByLabel('From').selectOption('');
+  await submit(dialog, 'Move');
+  assert.deepEqual(scene.changes, ['POST move?shard=1&to=n5']);
+
+  scene.silence('n1');
+  Object.assign(scene.status.shards[2].replicas[2], { state: 'failed', trouble: 'the disk has failed' });
+  await says(page, 'Shard 1 has no leader, so its keys are unavailable. And 3 more problems.');
+  await problems(page).getByText('Bring back n1 and n2.').waitFor();
+  await problems(page).getByText('Shard 3 has lost its replica on n5: the disk has failed.').waitFor();
+  assert.deepEqual(await tiles(rows(page).first()), ['n1 is lost', 'n2 is lost', 'n3 waits for a leader']);
+  assert.equal(await problems(page).getByRole('button', { name: 'Move shard 1' }).count(), 0);
+});
+
+test('Shards proposes to split a busy shard where its load halves, but not a busy key', async ({ open }) => {
+  const scene = new Scene(3, ['m']);
+  scene.setLoad([50, 950], { key64: btoa('user\xff') });
+  const page = await scene.show(await open('#/users'));
+  await says(page, 'Shard 2 gets 95 % of all requests.');
+
+  const dialog = await openDialog(page, 'Split: shard 2', problems(page));
+  assert.equal(await command(dialog), 'varve shards split --key-encoding=hex 75736572ff');
+  await submit(dialog, 'Split');
+  await (await openDialog(page, 'Split: shard 1')).getByRole('textbox').fill('m');
+  await press(dialog, 'Split');
+  await dialog.getByText('This key is not in shard 1.').waitFor();
+  await dialog.getByRole('textbox').fill('');
+  await submit(dialog, 'Split');
+  assert.deepEqual(scene.changes, ['POST split?key=user%FF', 'POST split?shard=1']);
+
+  scene.window.keys.push({ ...scene.window.shards[1], name: 'user:<b>', reads: 9000 });
+  await problems(page).getByText('The key user:<b> gets most of them').waitFor();
+  assert.equal(await problems(page).getByRole('button').count(), 0);
+});
+
+test('Shards notices a move without progress, and shows what holds up the balancer', async ({ open }) => {
+  const scene = new Scene(4, ['m']);
+  const job = scene.addJob({ shard: 1, from: 'n3', to: 'n4', note: "node 'n4' reports: no space" });
+  const page = await open('#/users');
+  await scene.show(page);
+  await rows(page).first().waitFor();
+  await page.clock.setFixedTime(Date.now() + 300_000);
+  await says(page, /^Job 1 has made no progress for at least \d+\smin\.$/);
+  await problems(page).getByText("Move shard 1 from n3 to n4: node 'n4' reports: no space.").waitFor();
+  await submit(await openDialog(page, 'Cancel: job 1', problems(page)), 'Cancel the move');
+
+  job.kind = 'refill';
+  await problems(page).getByRole('button', { name: 'Move shard 1: from n4' }).waitFor();
+  job.doneBytes++;
+  await says(page, 'Each shard has a leader, and no replica is lost.');
+  scene.status.shards[1].replicas.pop();
+  await says(page, 'Shard 2 has fewer than 3 replicas.');
+  scene.status.shards[1].replicas.push(scene.status.shards[0].replicas[0]);
+  Object.assign(scene.status.balancer, { paused: true, obstacles: [{ cause: 'paused', text: 'Shard 2 is too big.' }] });
+  await says(page, 'Shard 2 is too big.');
+  await submit(await openDialog(page, 'Resume: the balancer', problems(page)), 'Resume');
+  assert.deepEqual(scene.changes, ['POST cancel?job=1', 'POST balancer?paused=false']);
+});
+
+test('with shards, the first sentence of Overview goes by their replicas', async ({ open }) => {
+  const page = await open('#/users');
+  function sentence(silent, leader = 'n6') {
+    const scene = new Scene(6, ['m']);
+    for (const id of silent) scene.silence(id);
+    const members = scene.status.nodes.map(({ id, answers }) => ({ id, reachable: answers, voter: true }));
+    return page.evaluate(async ([status, shards]) =>
+      (await import('./pages/overview/health.js')).health(status, [], shards)[1],
+    [{ cluster: 'c', sharded: true, leader, members }, scene.status.shards]);
+  }
+
+  assert.equal(await sentence([]), 'The cluster is healthy: 6 nodes and 2 shards.');
+  assert.equal(await sentence(['n1']), 'n1 does not answer. Writes go on; one more failure can stop a shard.');
+  assert.equal(await sentence(['n1', 'n2']),
+    'n1 and n2 do not answer. Shard 1 has no leader, so its keys are unavailable.');
+  assert.equal(await sentence([], null), 'The root has no leader, so changes of users, members and shards wait.');
+});
+
+test('Cluster names the shard whose replicas differ', async ({ server, open }) => {
+  const cluster = { ...await server.json('/v1/cluster'), cluster: 'c', sharded: true };
+  const group = (equal) => ({ equal, revision: 9, nodes: [{ id: 'n1', entries: 1, digest: 'ab', trouble: null }],
+    differences: equal ? [] : [{ id: 'n3', start: '006b31', end: '006b39' }] });
+  const page = await open('#/users');
+  await page.route(/v1\/cluster\?/, (route) => route.fulfill({ json: cluster }));
+  await page.route(/cluster\/digests/, (route) => route.fulfill({ json: {
+    ...group(true), equal: false, shards: [{ shard: 1, ...group(true) }, { shard: 2, ...group(false) }],
+  } }));
+  await page.getByRole('link', { name: 'Cluster' }).click();
+
+  await page.getByText('The nodes differ.').waitFor();
+  assert.deepEqual(await page.getByRole('heading', { level: 3 }).allInnerTexts(), ['Shard 2']);
+  await page.getByText('n3 differs from key 006b31').waitFor();
+});
