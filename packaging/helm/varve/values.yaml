@@ -9,8 +9,14 @@ image:
   # Names of Secrets.
   pullSecrets: []
 
-# The number of nodes. Run `varve cluster remove` before you lower it.
+# The number of nodes. Run `varve cluster remove` before you lower it, and with shards `varve cluster drain` before that.
 replicas: 3
+
+shards:
+  # Divides the keys among the nodes. Once they are divided, false does not undo that.
+  enabled: false
+  # How many nodes hold each shard: 3 or 5. Later changes have no effect.
+  replicas: 3
 
 # Lets nodes with empty volumes found a cluster. Set it to false once the cluster runs.
 bootstrap: true
@@ -109,8 +115,10 @@ backup:
       memory: 1Gi
 
 restore:
-  # A repository, in the form of backup.repository. Pod 0 restores it if its volume is empty.
+  # A repository, in the form of backup.repository. Pod 0 restores it if its volume is empty. With shards, each pod does.
   from: ""
+  # With shards: a word that no earlier restore has used, such as the date.
+  id: ""
   # A time with its zone, a revision, the name of a backup, or latest.
   to: latest
   # keep, extend or drop: what happens to keys with a deadline.

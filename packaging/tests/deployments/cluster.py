@@ -72,13 +72,14 @@ class Cluster(abc.ABC):
                 return 0, str(e)
 
     def name_seen_by(self, node: str) -> str | None:
-        """Returns the name of the node's cluster, if all nodes are reachable voters in it."""
+        """Returns the name of the node's cluster, if all nodes are reachable voters in it, or with shards learners."""
         status, body = self.request(node, "GET", "/v1/cluster")
         if status != 200:
             return None
         view = json.loads(body)
-        voters = [member["id"] for member in view["members"] if member["voter"] and member["reachable"]]
-        return view["cluster"] if sorted(voters) == self.nodes and len(view["members"]) == len(voters) else None
+        well = [member["id"] for member in view["members"]
+                if member["reachable"] and (member["voter"] or member["learner"] and view.get("sharded"))]
+        return view["cluster"] if sorted(well) == self.nodes and len(view["members"]) == len(well) else None
 
     def await_complete(self) -> str:
         """Waits until all nodes are ready members of one cluster, and returns its name."""

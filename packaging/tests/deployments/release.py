@@ -22,6 +22,8 @@ class Release(Cluster):
         self.values: Json = {}
         self.objects: dict[str, Json] = {}
         self.volumes: dict[str, dict[str, Path]] = {}
+        # The pods whose machines have the label of a zone.
+        self.zones: dict[str, str] = {}
         self.upgrade(values)
 
     def upgrade(self, values: Json) -> None:
@@ -57,12 +59,20 @@ class Release(Cluster):
     def schedule(self, pod: str) -> None:
         """Gives a pod its address, its names and its volumes."""
         self.addresses[pod] = self.network.new_address()
-        self.network.publish([(address, name) for node, address in self.addresses.items() if node != BACKUP
-                              for name in (self.host(node), self.domain())])
+        self.publish()
         self.volumes[pod] = {volume["name"]: self.volume(volume) for volume in self.spec(pod)["volumes"]}
         if pod != BACKUP:
             for claim in self.stateful_set()["volumeClaimTemplates"]:
                 self.volumes[pod][claim["metadata"]["name"]] = self.claim(f"{claim['metadata']['name']}-{pod}")
+
+    def unschedule(self, pod: str) -> None:
+        """Takes the names from a pod that has ended for good."""
+        del self.addresses[pod]
+        self.publish()
+
+    def publish(self) -> None:
+        self.network.publish([(address, name) for node, address in self.addresses.items() if node != BACKUP
+                              for name in (self.host(node), self.domain())])
 
     def initialize(self, pod: str) -> str:
         """Runs the init containers, and returns their output."""
@@ -84,8 +94,16 @@ class Release(Cluster):
         container = self.spec(pod)["containers"][0] | {"name": "exec", "command": list(command), "args": []}
         return self.container(pod, container).wait()
 
+    def command(self, *arguments: str, refusal: str = "") -> str:
+        """Runs a command of `varve` as the first administrator, as through kubectl port-forward to pod 0."""
+        url = f"{'https' if self.tls else 'http'}://{self.host(self.nodes[0])}:8080"
+        authority = ["--tls-ca=ca.crt"] if self.tls else []
+        return self.bench.run("varve", *arguments, f"--url={url}", *authority, refusal=refusal,
+                              VARVE_SECRET=self.secret, VARVE_JAVA_OPTS=f"-Djdk.net.hosts.file={self.network.hosts}")
+
     def container(self, pod: str, spec: Json) -> Container:
-        fields = {"metadata.name": pod, "status.podIP": self.addresses[pod]}
+        fields = {"metadata.name": pod, "status.podIP": self.addresses[pod], "spec.nodeName": f"machine.{pod}",
+                  "metadata.labels['topology.kubernetes.io/zone']": self.zones.get(pod, "")}
         variables = {each["name"]: each.get("value") or fields[each["valueFrom"]["fieldRef"]["fieldPath"]]
                      for each in spec["env"]}
         command = [re.sub(r"\$\((\w+)\)", lambda name: variables[name[1]], word)

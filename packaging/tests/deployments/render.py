@@ -12,6 +12,7 @@ REDIS = {"resp": {"enabled": True}}
 VOLUME = {"backup": {"repository": "/backup/varve"}}
 BUCKET = {"backup": {"repository": "s3://bucket/varve", "encryptionSecretName": "varve-encryption", "accept": "1" * 16,
                      "s3": {"endpoint": "https://s3.example", "secretName": "varve-s3"}}}
+SHARDS = {"replicas": 6, "shards": {"enabled": True}}
 IDS = ("runAsUser", "runAsGroup", "fsGroup")
 OPENSHIFT = {"podSecurityContext": dict.fromkeys(IDS, "")}
 OTHERS = {
@@ -35,6 +36,8 @@ VARIANTS: dict[str, Json] = {
     "other values": OTHERS,
     "OpenShift": merged(OPENSHIFT, VOLUME, {"restore": {"from": "/backup/varve"}}),
     "no pause": {"preStopSeconds": 0},
+    "shards": merged(SHARDS, TLS, VOLUME),
+    "restore of shards": merged(SHARDS, BUCKET, {"restore": {"from": "s3://bucket/varve", "id": "2026-12-23"}}),
 }
 REFUSED: dict[str, Json] = {
     "replica": {"replica": 3},
@@ -45,6 +48,9 @@ REFUSED: dict[str, Json] = {
     "runAsUser": {"podSecurityContext": {"runAsUser": 0}},
     "fsGroup": {"podSecurityContext": {"fsGroup": "10001"}},
     "restore.claimName must name": {"restore": {"from": "/backup/old"}},
+    "shards/replicas": {"shards": {"replicas": 4}},
+    "Raise replicas": {"shards": {"enabled": True, "replicas": 5}},
+    "restore.id must be": merged(SHARDS, {"restore": {"from": "s3://bucket/varve"}}),
 }
 
 
@@ -74,6 +80,8 @@ def test(bench: Bench) -> None:
     check_ids(rendered)
     check_old_values(bench)
     check_bucket(bench, rendered["restore from a bucket"])
+    check_bucket(bench, rendered["restore of shards"])
+    check_shards(rendered)
     check_compose(bench.compose_services())
 
 
@@ -117,10 +125,10 @@ def check_ids(rendered: dict[str, dict[str, Json]]) -> None:
 
 
 def check_old_values(bench: Bench) -> None:
-    """With --reuse-values, Helm takes the defaults of the installed chart, which may lack the pause and the user."""
+    """With --reuse-values, Helm takes the defaults of the installed chart, which may lack the newer values."""
     chart = shutil.copytree(CHART, bench.work / "old-values")
     values = chart / "values.yaml"
-    values.write_text(re.sub(r"(?m)^(preStopSeconds|podSecurityContext):.*\n(  .*\n)*", "", values.read_text()))
+    values.write_text(re.sub(r"(?m)^(preStopSeconds|podSecurityContext|shards):.*\n(  .*\n)*", "", values.read_text()))
     old, new = (list(yaml.safe_load_all(bench.helm("template", "varve", each, values={}))) for each in (chart, CHART))
     assert [each for each in old if each["kind"] == "StatefulSet"][0] in new
 
@@ -134,6 +142,13 @@ def check_bucket(bench: Bench, objects: dict[str, Json]) -> None:
         known = re.findall(r"--[-\w]+", bench.run("varve", *command, "--help"))
         unknown = [each for each in container["args"] if each.startswith("--") and each.split("=")[0] not in known]
         assert not unknown, f"varve {command} lacks {unknown}"
+
+
+def check_shards(rendered: dict[str, dict[str, Json]]) -> None:
+    """Only shards need a script around the server. Each of the six pods restores its part."""
+    assert "command" not in pod(rendered["defaults"])["containers"][0]
+    (restore,) = pod(rendered["restore of shards"])["initContainers"]
+    assert "command" not in restore and "--nodes=" + ",".join(f"varve-{n}" for n in range(6)) in restore["args"]
 
 
 def check_compose(services: dict[str, Json]) -> None:

@@ -73,10 +73,26 @@ def check_hosts(cluster: Cluster, *allowed: str) -> None:
     assert status == 403 and "unknown-host" in body, (status, body)
 
 
-def pods(bench: Bench) -> None:
+def first_secrets(bench: Bench) -> dict[str, dict[str, str]]:
     secret = bench.run("varve", "secret").strip()
-    secrets = {"varve": {"cluster-secret": "a secret of the test's nodes", "first-admin": f"ann:{secret}"},
-               "varve-encryption": {"key": bench.run("varve", "secret")}}
+    return {"varve": {"cluster-secret": "a secret of the test's nodes", "first-admin": f"ann:{secret}"}}
+
+
+def certificates(bench: Bench, nodes: int) -> dict[str, str]:
+    """Makes the Secret for TLS by the commands of the manual."""
+    (lines,) = [text for _, text in examples() if "openssl" in text]
+    bench.run("bash", "-ec", re.sub(r"(?m)^kubectl .*", "", lines).replace("0 1 2", " ".join(map(str, range(nodes)))))
+    return {name: (bench.work / name).read_text() for name in ("tls.crt", "tls.key", "ca.crt")}
+
+
+def start_backup(release: Release) -> None:
+    output = release.execute("varve-0", "varve", "user", "add", "backup", "--read", "", "--monitor", "--data", "/data")
+    release.secrets[BACKUP] = {"secret": re.findall(r"(?m)^vrv_\S+$", output)[0]}
+    release.start(BACKUP)
+
+
+def pods(bench: Bench) -> None:
+    secrets = first_secrets(bench) | {"varve-encryption": {"key": bench.run("varve", "secret")}}
     with step("  with the defaults, all pods start at once, and require a secret"):
         release = Release(bench, secrets, {})
         start_all(release)
@@ -84,9 +100,7 @@ def pods(bench: Bench) -> None:
         release.lose_all_volumes()
 
     with step("  the same with TLS, Redis clients, allowed hosts and a backup"):
-        (lines,) = [text for _, text in examples() if "openssl" in text]
-        bench.run("bash", "-ec", re.sub(r"(?m)^kubectl .*", "", lines))
-        secrets["varve-tls"] = {name: (bench.work / name).read_text() for name in ("tls.crt", "tls.key", "ca.crt")}
+        secrets["varve-tls"] = certificates(bench, 3)
         release = Release(bench, secrets, {
             "tls": {"secretName": "varve-tls"}, "resp": {"enabled": True}, "allowedHosts": ["kv.example"],
             "preStopSeconds": 1,
@@ -98,16 +112,13 @@ def pods(bench: Bench) -> None:
         check_hosts(release, "kv.example", "varve", "varve.default.svc", "varve.default.svc.cluster.local",
                     "varve-0.varve-nodes")
         with release.connect("varve-1", release.service_port(6379), "varve.default.svc") as redis:
-            redis.sendall(f"AUTH {secret}\r\nPING\r\n".encode())
+            redis.sendall(f"AUTH {release.secret}\r\nPING\r\n".encode())
             replies = redis.makefile("rb")
             assert replies.read(12) == b"+OK\r\n+PONG\r\n"
             redis.sendall(b"SENTINEL GET-MASTER-ADDR-BY-NAME varve\r\n")
             _, _, host, _, port = (replies.readline().decode().strip() for _ in range(5))
             assert host in map(release.host, release.nodes) and port == "6379", (host, port)
-        output = release.execute("varve-0", "varve", "user", "add", "backup", "--read", "", "--monitor", "--data",
-                                 "/data")
-        secrets[BACKUP] = {"secret": re.findall(r"(?m)^vrv_\S+$", output)[0]}
-        release.start(BACKUP)
+        start_backup(release)
 
     release.upgrade({"bootstrap": False})
     restart_under_load(release, name)

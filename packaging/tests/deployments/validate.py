@@ -16,7 +16,7 @@ from .render import VARIANTS, ids, pod
 from .tools import ROOT, Bench, Json, examples, merged, step
 
 # The lines of the manual that need a running pod or a container engine.
-NEEDS_CONTAINERS = re.compile(r"kubectl (exec|logs|port-forward|rollout)|docker |varve (cluster|user) ")
+NEEDS_CONTAINERS = re.compile(r"kubectl (exec|logs|port-forward|rollout)|docker |varve (cluster|shards|user) ")
 
 
 def test(bench: Bench) -> None:
@@ -118,7 +118,7 @@ def follow_manual(bench: Bench) -> None:
                 script.append("helm upgrade varve packaging/helm/varve -f values.yaml")
     notes = bench.run("bash", "-exc", "\n".join(script))
     for advice in ("SET bootstrap=false", "END THE RESTORE", "varve user add backup", "no pod is ready",
-                   "varve cluster remove"):
+                   "varve cluster remove", "varve cluster drain"):
         assert advice in notes, f"NOTES.txt lacks: {advice}"
 
     # The Secrets of the manual have the keys that the pods mount, and the claim has outlived the uninstallation.

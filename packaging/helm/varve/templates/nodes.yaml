@@ -1,6 +1,6 @@
 {{- $name := include "varve.name" . -}}
 {{- $node := list . "node" -}}
-{{- $bootstrap := printf "--bootstrap=%d" (int .Values.replicas) -}}
+{{- $sharded := include "varve.sharded" . -}}
 {{- $restore := and .Values.restore.from (include "varve.restoreRepository" . | fromYaml) -}}
 {{- $pause := hasKey .Values "preStopSeconds" | ternary .Values.preStopSeconds 10 | int -}}
 apiVersion: apps/v1
@@ -13,6 +13,10 @@ spec:
   replicas: {{ int .Values.replicas }}
   # No pod is ready without a majority, so the pods must not wait for each other.
   podManagementPolicy: Parallel
+  {{- if $sharded }}
+  # A ready node may still have replicas of shards that catch up, so a rollout pauses before it stops the next one.
+  minReadySeconds: 30
+  {{- end }}
   selector:
     matchLabels: {{- include "varve.selector" $node | nindent 6 }}
   template:
@@ -47,8 +51,10 @@ spec:
         - name: restore
           {{- include "varve.container" . | nindent 10 }}
           {{- include "varve.nodeResources" . | nindent 10 }}
+          {{- if not $sharded }}
           # Only pod 0 restores. The others copy the data from it.
           command: [bash, -c, '[[ $POD != *-0 ]] || exec varve "$@"', varve]
+          {{- end }}
           args:
             - restore
             {{- include "varve.repositoryArguments" $restore | nindent 12 }}
@@ -59,6 +65,9 @@ spec:
             {{- if .Values.restore.dropUsers }}
             - --drop-users
             {{- end }}
+            {{- if $sharded }}
+            {{- include "varve.restoreNodes" . | nindent 12 }}
+            {{- end }}
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
           {{- include "varve.repositoryAccess" $restore | nindent 10 }}
@@ -68,9 +77,13 @@ spec:
         - name: varve
           {{- include "varve.container" . | nindent 10 }}
           {{- include "varve.nodeResources" . | nindent 10 }}
-          {{- if $restore }}
-          # Only pod 0 may found the cluster. Otherwise the others would found an empty one while it restores.
-          command: [bash, -c, '[[ $POD != *-0 ]] || set -- "$@" {{ $bootstrap }}; exec varve "$@"', varve]
+          {{- if or $restore $sharded }}
+          command:
+            - bash
+            - -c
+            - |
+              {{- include "varve.start" . | nindent 14 }}
+            - varve
           {{- end }}
           args:
             - server
@@ -82,7 +95,7 @@ spec:
             - --raft=[$(POD_IP)]:7080
             - --peers={{ include "varve.nodesHost" . }}:7080
             {{- if and .Values.bootstrap (not $restore) }}
-            - {{ $bootstrap }}
+            - --bootstrap={{ int .Values.replicas }}
             {{- end }}
             - --memory={{ .Values.memory }}
             - --cluster-secret-file=/secrets/cluster-secret
@@ -118,6 +131,11 @@ spec:
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+            {{- if $sharded }}
+            # Empty unless Kubernetes copies the label from the machine, as it does from version 1.35 on.
+            - {name: ZONE, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
+            - {name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            {{- end }}
             {{- with .Values.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
