@@ -55,9 +55,10 @@ final class Draft {
         Work job = shard.job();
         if (leader != null) {
             host(leader).leads++;
-            if (job != null) { // Without a leader a move cannot advance, and must not hold up others.
-                count(shard, job);
-            }
+        }
+        // A move goes on after an election. Without a majority it cannot, and must not hold up others.
+        if (job != null && (leader != null || shard.running().size() > own.size() / 2)) {
+            count(shard, job);
         }
     }
 
@@ -67,7 +68,9 @@ final class Draft {
         if (to != null) {
             host(to).incomingBytes += move.missingBytes();
             host(to).receives = true;
-            sender(shard).sends = true;
+            if (shard.leader() != null) {
+                sender(shard).sends = true;
+            }
         }
         if (from != null && !from.equals(to)) {
             host(from).outgoingBytes += shard.sizeBytes();

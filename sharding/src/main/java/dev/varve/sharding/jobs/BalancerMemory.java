@@ -129,7 +129,9 @@ final class BalancerMemory {
         NodeReport ofLeader = leader == null ? null : picture.reports().get(leader.node());
         List<String> voters = row.voters().stream().map(MessageIds::node).toList();
         List<String> wanted = catalogue.nodes(id);
-        long sizeBytes = leader == null ? 0 : leader.report().sizeBytes();
+        long sizeBytes = leader != null
+ ? leader.report().sizeBytes()
+ : picture.replicas(id).stream().mapToLong(replica -> replica.report().sizeBytes()).max().orElse(0);
         Job job = catalogue.jobOf(id);
         boolean agrees = leader == null
                 || (!leader.report().joint() && JobSteps.listed(leader).equals(row));

@@ -107,6 +107,22 @@ class BalancerMemoryTest {
     }
 
     @Test
+    void aMoveKeepsItsTargetBusyWhileItsShardElects() {
+        Descriptor parent = FIRST.split(bytes("m"), 2, THREE);
+        for (Descriptor each : List.of(parent, Scene.child(parent))) {
+            scene.group(each, THREE);
+            scene.write(new Catalogue.Listed(each, THREE));
+        }
+        scene.request(new Wish.Drain("c", true));
+        scene.request(new Wish.Move(1, "c", "d"));
+        scene.replica("a", 1).leads = false;
+
+        assertThat(plan().steps()).contains(new Plan.Move(Rule.DRAIN, 2, "c", "e"));
+        scene.silent.add("e");
+        assertThat(plan().steps()).noneMatch(step -> step instanceof Plan.Move);
+    }
+
+    @Test
     void onlyTheOwnKeysOfAShardMakeItLarge() {
         scene.request(new Wish.Balance(new BalancerChange(null, 10L << 20, null, null)));
         assertThat(plan().steps()).as("unknown").isEmpty();
