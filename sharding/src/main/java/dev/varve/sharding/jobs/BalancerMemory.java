@@ -130,8 +130,11 @@ final class BalancerMemory {
         List<String> voters = row.voters().stream().map(MessageIds::node).toList();
         List<String> wanted = catalogue.nodes(id);
         long sizeBytes = leader != null
- ? leader.report().sizeBytes()
- : picture.replicas(id).stream().mapToLong(replica -> replica.report().sizeBytes()).max().orElse(0);
+                ? leader.report().sizeBytes()
+                : picture.replicas(id).stream()
+                        .mapToLong(replica -> replica.report().sizeBytes())
+                        .max()
+                        .orElse(0);
         Job job = catalogue.jobOf(id);
         boolean agrees = leader == null
                 || (!leader.report().joint() && JobSteps.listed(leader).equals(row));
