@@ -108,7 +108,8 @@ final class ShardChecks {
                                 ? "An election takes a few seconds. If this persists, repair the network between the"
                                         + " --raft addresses of the nodes that 'varve shards list' shows."
                                 : "Start " + nodes + ", or repair the network or the disks there. Most replicas of a"
-                                        + " shard must run; 'varve shards list' shows them.")));
+                                        + " shard must run; 'varve shards list' shows them. If they are"
+                                        + " lost for good, see 'varve help shards recover'.")));
         return found;
     }
 
