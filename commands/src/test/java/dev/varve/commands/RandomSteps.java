@@ -36,7 +36,7 @@ record RandomSteps(long seed, byte[] first, byte[] second) implements Operation 
             Rows rows = view.rows(key);
             seen.add(view.type(key));
             if (rows == null || random.nextInt(40) == 0) {
-                rows = view.create(key, random.nextInt(4) == 0 ? KeyType.STREAM : KeyType.HASH);
+                rows = view.create(key, random.nextInt(4) == 0 ? KeyType.STREAM : KeyType.SET);
                 for (int i = random.nextInt(10); i > 0; i--) {
                     rows.put(suffix(random), value(random));
                 }
