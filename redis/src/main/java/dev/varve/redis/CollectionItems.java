@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /** The items of hashes, sets, lists and sorted sets. */
 public enum CollectionItems implements Items {
-    HASH("a field, its value and perhaps its deadline", 2),
+    HASH("a field and its value, perhaps with a deadline", 2),
     SET("one member", 1),
     LIST("one element", 1),
     SORTED_SET("a member and its score", 2);
