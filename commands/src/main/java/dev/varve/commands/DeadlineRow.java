@@ -33,7 +33,7 @@ public final class DeadlineRow {
     }
 
     /** Returns whether a key of the system keyspace is that of such a row. */
-    public static boolean isRow(byte[] key) {
+    static boolean isRow(byte[] key) {
         return key[0] == TABLE;
     }
 

@@ -367,7 +367,7 @@ final class Participant {
         };
         lock.state = State.FINISHING;
         steps.proposer().exceed(lock.outcome);
-        long earliestMicros = commits ? lock.slice.earliestMicros() : Long.MAX_VALUE;
+        long earliestMicros = commits ? Slices.earliestMicros(lock.slice) : Long.MAX_VALUE;
         PendingCommand submitted = leader.write(finish, earliestMicros, write -> finishWritten(lock, write));
         if (submitted.ended && submitted.failure != null) {
             lock.state = State.PREPARING; // The next write must not settle it.

@@ -19,6 +19,7 @@ import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RowKeys;
 import dev.varve.storage.format.SpaceClaim;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -146,6 +147,17 @@ final class Slices implements Proposer {
             case Frames.SYSTEM -> DeadlineRow.isRow(key) ? DeadlineRow.key(key) : null;
             default -> key;
         };
+    }
+
+    /** Returns the earliest deadline that gets a row by a slice, or the largest number. */
+    static long earliestMicros(Slice slice) {
+        long[] earliest = {Long.MAX_VALUE};
+        Slice.forEach(ByteBuffer.wrap(slice.frames()), frame -> {
+            if (frame.kind() == FrameKind.PUT && frame.keyspace() == Frames.SYSTEM && DeadlineRow.isRow(frame.key())) {
+                earliest[0] = Math.min(earliest[0], KeyExpiry.due(DeadlineRow.deadlineMicros(frame.key())));
+            }
+        });
+        return earliest[0];
     }
 
     /** Adds the delete of a range that is not empty to a client write. */

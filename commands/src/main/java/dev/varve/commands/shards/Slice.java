@@ -1,6 +1,5 @@
 package dev.varve.commands.shards;
 
-import dev.varve.commands.DeadlineRow;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
@@ -45,18 +44,6 @@ public record Slice(byte[] frames, boolean shrinks) {
                 frame -> puts[0] |= frame.kind() == FrameKind.MESSAGE
                         || (frame.kind() == FrameKind.PUT && frame.keyspace() != Frames.SYSTEM));
         return SpaceClaim.of(puts[0], shrinks);
-    }
-
-    /** Returns the earliest deadline that gets a row, or the largest number. */
-    public long earliestMicros() {
-        long[] earliest = {Long.MAX_VALUE};
-        forEach(ByteBuffer.wrap(frames), frame -> {
-            if (frame.kind() == FrameKind.PUT && frame.keyspace() == Frames.SYSTEM && DeadlineRow.isRow(frame.key())) {
-                long deadline = DeadlineRow.deadlineMicros(frame.key());
-                earliest[0] = Math.min(earliest[0], Math.min(deadline, Long.MAX_VALUE - 1));
-            }
-        });
-        return earliest[0];
     }
 
     /**
