@@ -63,12 +63,15 @@ final class RandomPlaces extends RandomCollections {
         return words.contains("out") || words.stream().noneMatch("STOREDIST"::equalsIgnoreCase);
     }
 
-    /** The last digits of a stored distance depend on the library for sines, those of a point on the version. */
+    /**
+     * The last digits of a stored distance depend on the library for sines, those of a point on the version. A point
+     * can lie exactly between two floats, so its text is first read as the double that it stands for.
+     */
     @Override
     Reply comparable(List<String> command, Reply reply) {
         String[] parts = reply.text().split("(?<=^,)|(?<=^\\$\\d\\d) ", 2);
         String text = parts.length == 2 && parts[1].matches("-?\\d+\\.\\d{8,}(e-\\d+)?")
-                ? parts[0].charAt(0) + Float.toString(Float.parseFloat(parts[1]))
+                ? parts[0].charAt(0) + Float.toString((float) Double.parseDouble(parts[1]))
                 : reply.text();
         return new Reply(
                 text,
