@@ -53,7 +53,7 @@ class Shards:
         until(f"job {number} of the shards is done", is_done)
 
     def enable(self, boundaries=()):
-        self.finish(self.begin("enable", preview="true", paused="true"))
+        self.finish(self.begin("enable", confirm="true", paused="true"))
         for key in boundaries:
             self.finish(self.begin("split", key=key))
 

@@ -223,6 +223,6 @@ export async function startCluster(options = [], ids = ['n1', 'n2', 'n3']) {
 /** Starts four such nodes, and begins to enable shards. */
 export async function startShardedCluster() {
   const cluster = await startCluster([], ['n1', 'n2', 'n3', 'n4']);
-  await cluster.call('POST', '/v1/shards/enable?preview=true');
+  await cluster.call('POST', '/v1/shards/enable?confirm=true');
   return cluster;
 }

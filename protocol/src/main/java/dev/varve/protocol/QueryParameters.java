@@ -65,7 +65,6 @@ public final class QueryParameters {
     public static final String SHARD = "shard";
     public static final String JOB = "job";
     public static final String REPLICAS = "replicas";
-    public static final String PREVIEW = "preview";
     public static final String PAUSED = "paused";
     public static final String MAX_SHARD_BYTES = "max_shard_bytes";
     public static final String REPLACE_AFTER = "replace_after";

@@ -89,7 +89,7 @@ class GrowingClusterTest {
     void aClusterUsesNewNodesReplacesALostOneAndEmptiesADrainedOne() throws IOException {
         try (ShardedCluster _ = cluster) {
             cluster.startAll();
-            order("POST /v1/shards/enable?preview=true", "enabled already");
+            order("POST /v1/shards/enable?confirm=true", "enabled already");
             order("POST /v1/shards/balancer?rest=2&max_shard_bytes=1048576");
             writers = Stream.generate(() -> CompletableFuture.runAsync(this::write, Thread::startVirtualThread))
                     .limit(WRITERS)

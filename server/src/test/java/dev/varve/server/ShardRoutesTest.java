@@ -76,9 +76,9 @@ class ShardRoutesTest {
         assertThat(ok("a", "GET /v1/cluster") + ok("a", "GET /metrics")).doesNotContain("sharded", "varve_shard");
         assertThat(ok("a", "POST /v1/backup/holds")).doesNotContain("shards");
         assertThat(refusal("POST /v1/shards/split?key=m").remedy()).contains("varve shards enable");
-        assertThat(refusal("POST /v1/shards/enable").remedy()).contains("preview=true");
+        assertThat(refusal("POST /v1/shards/enable").remedy()).contains("confirm=true");
 
-        run("POST /v1/shards/enable?preview=true&paused=true");
+        run("POST /v1/shards/enable?confirm=true&paused=true");
         run("POST /v1/shards/split?key=app/m");
         run("POST /v1/shards/split?key=secret");
         spare = cluster.without(3);
@@ -180,7 +180,7 @@ class ShardRoutesTest {
     @Test
     void badInputNamesItsRemedyAndBeginsNoJob() {
         for (String target : List.of(
-                "enable?preview=true",
+                "enable?confirm=true",
                 "split?key=secret",
                 "split",
                 "split?key=k&shard=1",

@@ -155,7 +155,7 @@ class RestoreShardsPageTest {
             cluster.node(name).launch();
         }
         OLD.forEach(name -> cluster.node(name).awaitReady());
-        succeed("shards enable --preview --yes");
+        succeed("shards enable --yes");
         succeed("shards keep bull:");
         succeed("shards split orders/5");
         succeed("shards pause"); // The restored cluster must get its replicas all the same.

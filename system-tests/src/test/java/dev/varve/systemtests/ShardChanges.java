@@ -16,7 +16,7 @@ import java.time.Duration;
  */
 record ShardChanges(VarveClient admin, ServerProcess node) {
 
-    static final String ENABLE = "/v1/shards/enable?replicas=3&preview=true&paused=true";
+    static final String ENABLE = "/v1/shards/enable?replicas=3&confirm=true&paused=true";
 
     void enable() {
         run(ENABLE);

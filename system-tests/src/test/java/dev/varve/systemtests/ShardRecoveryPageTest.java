@@ -123,7 +123,7 @@ class ShardRecoveryPageTest {
         Queue<List<String>> blocks = blocks();
         ServerProcess survivor = cluster.node("n3");
         url = survivor.url();
-        expect(0, List.of("shards enable --preview --yes --paused", "shards split m"));
+        expect(0, List.of("shards enable --yes --paused", "shards split m"));
         expect(0, KEYS.stream().map(key -> "put " + key + " " + key).toList());
         expect(0, List.of("user add app --write app/"));
         expect(0, List.of("cluster verify")); // So the survivor has all keys.

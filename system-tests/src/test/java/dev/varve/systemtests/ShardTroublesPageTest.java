@@ -75,7 +75,7 @@ class ShardTroublesPageTest {
             cluster.start().awaitCaughtUp();
             urls = String.join(
                     ",", NODES.stream().map(node -> cluster.node(node).url()).toList());
-            change("shards enable --preview --yes --paused");
+            change("shards enable --yes --paused");
 
             oneShardTakesAllTheLoad(cluster);
             String returned = aShardHasLostAReplica(cluster);

@@ -92,7 +92,7 @@ public final class DevClusterCommand implements Callable<Integer> {
     @Option(
             names = "--shards",
             paramLabel = "N",
-            description = "Divide the keys into 1 to 12 shards by their first letter (a preview). Each shard lies on"
+            description = "Divide the keys into 1 to 12 shards by their first letter. Each shard lies on"
                     + " three nodes. The data keep their shards for good, and cannot be backed up.")
     private @Nullable Integer shards;
 

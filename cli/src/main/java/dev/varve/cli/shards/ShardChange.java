@@ -84,7 +84,8 @@ abstract sealed class ShardChange implements Callable<Integer> {
                 description = "The number of nodes that hold each shard: 3 or 5. Default: ${DEFAULT-VALUE}.")
         private int replicas;
 
-        @Option(names = "--preview", description = "Accept that shards are a preview. This option is required.")
+        @Option(names = "--preview", hidden = true, description = "Has no effect. Older scripts still pass it.")
+        @SuppressWarnings("UnusedVariable")
         private boolean preview;
 
         @Option(names = "--yes", description = "Do not ask before shards are enabled.")
@@ -101,10 +102,6 @@ abstract sealed class ShardChange implements Callable<Integer> {
         public Integer call() throws IOException {
             if (replicas != 3 && replicas != 5) {
                 throw new Usage("--replicas is " + replicas + ", but must be 3 or 5.");
-            }
-            if (!preview) {
-                throw new Usage(
-                        "Shards are a preview, and cannot be disabled again. To accept that, add --preview. Nothing was changed.");
             }
             if (!yes && !console.canAsk()) {
                 throw new Usage("Cannot ask for confirmation, because standard input is not a terminal. To confirm, add"

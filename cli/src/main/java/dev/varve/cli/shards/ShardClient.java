@@ -94,7 +94,7 @@ public final class ShardClient {
         return run(new RequestTarget(Routes.SHARDS_ENABLE)
                 .with(QueryParameters.REPLICAS, Integer.toString(replicas))
                 .with(QueryParameters.PAUSED, paused ? "true" : null)
-                .with(QueryParameters.PREVIEW, "true"));
+                .with(QueryParameters.CONFIRM, "true"));
     }
 
     Result splitAt(byte[] key) throws IOException {

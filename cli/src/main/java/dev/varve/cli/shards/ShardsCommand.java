@@ -11,7 +11,7 @@ import picocli.CommandLine.Spec;
 /** The parent of the commands about shards. */
 @Command(
         name = "shards",
-        description = "Divides the keys of a cluster among its nodes (a preview).",
+        description = "Divides the keys of a cluster among its nodes.",
         synopsisSubcommandLabel = "COMMAND")
 public final class ShardsCommand implements Callable<Integer> {
 

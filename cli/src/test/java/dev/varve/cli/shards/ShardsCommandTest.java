@@ -129,27 +129,22 @@ class ShardsCommandTest {
     }
 
     @Test
-    void enablingNeedsThePreviewAndAYes() {
+    void enablingNeedsAYes() {
         lists.add(UNSHARDED);
-        assertThat(shell.run("shards", "enable", "--yes")).isEqualTo(ExitCode.USAGE);
-        assertThat(shell.err()).contains("--preview", "cannot be disabled");
-        assertThat(shell.run("shards", "enable", "--preview")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.run("shards", "enable")).isEqualTo(ExitCode.USAGE);
         assertThat(shell.err()).contains("not a terminal", "--yes");
-        assertThat(shell.run("shards", "enable", "--preview", "--yes", "--replicas=2"))
-                .isEqualTo(ExitCode.USAGE);
+        assertThat(shell.run("shards", "enable", "--yes", "--replicas=2")).isEqualTo(ExitCode.USAGE);
         shell.typed = "";
-        assertThat(shell.input("\n".getBytes(UTF_8)).run("shards", "enable", "--preview"))
-                .isEqualTo(ExitCode.FAILED);
+        assertThat(shell.input("\n".getBytes(UTF_8)).run("shards", "enable")).isEqualTo(ExitCode.FAILED);
         assertThat(shell.err()).contains("'varve backup'", "cannot be undone", "[y/N]", "Nothing was changed");
         assertThat(changes).isEmpty();
 
         changeAnswer = job("enable", "flush", 0, null).toJson();
         lists.add(status(List.of(job("enable", "done", 0, null)), shard(1, null, null, "a:leader", "b", "c")));
-        assertThat(shell.input("y\n".getBytes(UTF_8)).run("shards", "enable", "--preview"))
-                .isZero();
+        assertThat(shell.input("y\n".getBytes(UTF_8)).run("shards", "enable")).isZero();
         assertThat(shell.out()).isEqualTo("Shard 1 has all keys, on a b c.\n");
         assertThat(shell.run("shards", "enable", "--preview", "--yes")).isEqualTo(ExitCode.FAILED);
-        assertThat(changes).containsExactly("POST /v1/shards/enable?replicas=3&preview=true");
+        assertThat(changes).containsExactly("POST /v1/shards/enable?replicas=3&confirm=true");
     }
 
     private static ShardStatus balanced(boolean paused, Node node, ShardStatus.Obstacle... obstacles) {
@@ -372,7 +367,7 @@ class ShardsCommandTest {
         assertThat(shell.out()).startsWith("There are no shards");
         try (FakeServer old = new FakeServer()) {
             shell.environment.put("VARVE_URL", old.url());
-            for (String line : List.of("list", "enable --preview --yes", "split m", "move 1 --to d", "keep p")) {
+            for (String line : List.of("list", "enable --yes", "split m", "move 1 --to d", "keep p")) {
                 assertThat(shell.run(("shards " + line).split(" ", -1)))
                         .as(line)
                         .isEqualTo(ExitCode.FAILED);

@@ -10,7 +10,6 @@ import static dev.varve.protocol.QueryParameters.MAX_SHARD_BYTES;
 import static dev.varve.protocol.QueryParameters.PAUSED;
 import static dev.varve.protocol.QueryParameters.PREFIX;
 import static dev.varve.protocol.QueryParameters.PREFIX64;
-import static dev.varve.protocol.QueryParameters.PREVIEW;
 import static dev.varve.protocol.QueryParameters.REPLACE_AFTER;
 import static dev.varve.protocol.QueryParameters.REPLICAS;
 import static dev.varve.protocol.QueryParameters.REST;
@@ -42,7 +41,7 @@ final class ShardEndpoints {
             Endpoint.read(Routes.SHARDS, Permission.MONITOR, OperationKind.OTHER, parameters -> ShardEndpoints::list)
                     .only(TIMEOUT),
             Endpoint.task(Routes.SHARDS_ENABLE, "POST", ShardEndpoints::enable)
-                    .only(REPLICAS, PREVIEW, PAUSED, TIMEOUT),
+                    .only(REPLICAS, CONFIRM, PAUSED, TIMEOUT),
             Endpoint.task(Routes.SHARDS_SPLIT, "POST", ShardEndpoints::split).only(KEY, KEY64, SHARD, TIMEOUT),
             Endpoint.task(Routes.SHARDS_MOVE, "POST", ShardEndpoints::move).only(SHARD, FROM, TO, TIMEOUT),
             Endpoint.task(Routes.SHARDS_CANCEL, "POST", ShardEndpoints::cancel).only(JOB, TIMEOUT),
@@ -81,10 +80,10 @@ final class ShardEndpoints {
     private static Endpoint.Handler enable(Parameters parameters) {
         String text = parameters.optionalText(REPLICAS);
         int replicas = text == null ? REPLICAS_DEFAULT : number(REPLICAS, text);
-        boolean preview = parameters.flag(PREVIEW);
+        boolean confirmed = parameters.flag(CONFIRM);
         boolean paused = parameters.flag(PAUSED);
         return job((shards, request) ->
-                shards.enable(request.caller(), replicas, preview, paused, request.deadlineNanos()));
+                shards.enable(request.caller(), replicas, confirmed, paused, request.deadlineNanos()));
     }
 
     private static Endpoint.Handler split(Parameters parameters) {

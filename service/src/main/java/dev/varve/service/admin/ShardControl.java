@@ -61,19 +61,17 @@ public final class ShardControl {
         return shards.admin().list().thenApply(list -> of(list).shownIf(caller.current()::mayReadUnder));
     }
 
-    /** Enables shards, if the caller accepts a preview. Otherwise one stray request could do that for good. */
+    /** Enables shards, if the caller confirms it. Otherwise one stray request could do that for good. */
     public CompletableFuture<ShardJob> enable(
-            Caller caller, int replicas, boolean preview, boolean paused, long deadlineNanos) {
+            Caller caller, int replicas, boolean confirmed, boolean paused, long deadlineNanos) {
         caller.require(Permission.ADMIN);
         return job(
                 caller,
                 "shards-enable",
                 replicas + " replicas",
-                preview
+                confirmed
                         ? shards.admin().enable(replicas, paused, caller.sender(), deadlineNanos)
-                        : invalid(
-                                "shards are a preview, and cannot be disabled again",
-                                "To accept that, add preview=true"));
+                        : invalid("shards cannot be disabled again", "To accept that, add confirm=true"));
     }
 
     /** Splits at a key, or a shard near its middle. Exactly one of them must be given. */

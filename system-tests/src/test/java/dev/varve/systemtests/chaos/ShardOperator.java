@@ -77,7 +77,7 @@ final class ShardOperator implements Runnable {
         List<String> missing =
                 BOUNDARIES.stream().filter(key -> !boundaries.contains(key)).toList();
         if (status.replicas() == 0) {
-            ask("/v1/shards/enable?replicas=3&preview=true&paused=true");
+            ask("/v1/shards/enable?replicas=3&confirm=true&paused=true");
         } else if (status.shards().isEmpty() || !missing.isEmpty()) {
             if (running(status).isEmpty() && !missing.isEmpty()) {
                 splitAt(missing.getFirst());

@@ -38,7 +38,7 @@ final class ShardLayout {
     static List<String> arrange(int httpPort, List<String> boundaries) throws IOException {
         ShardLayout layout = new ShardLayout(httpPort);
         layout.await("GET /v1/cluster", text -> VOTER.matcher(text).results().count() == NAMES.size());
-        List<Shard> shards = layout.run("enable?preview=true");
+        List<Shard> shards = layout.run("enable?confirm=true");
         Shard first = shards.getFirst();
         String from = Objects.requireNonNull(first.leader());
         String to = NAMES.stream()
