@@ -201,7 +201,9 @@ public final class DiskFileSystem implements FileSystem {
 
     @Override
     public long totalBytes(Path directory) {
-        return directory.toFile().getTotalSpace();
+        File asked = directory.toFile();
+        long reserved = Math.max(0, asked.getFreeSpace() - asked.getUsableSpace());
+        return Math.max(0, asked.getTotalSpace() - reserved);
     }
 
     @Override

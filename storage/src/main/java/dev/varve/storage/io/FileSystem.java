@@ -95,7 +95,10 @@ public interface FileSystem {
      */
     long usableBytes(Path directory) throws IOException;
 
-    /** Returns the size of the file system, or 0 if it does not report one. */
+    /**
+     * Returns the size of the file system, or 0 if it does not report one. Free blocks that are reserved for other
+     * users do not count, so the used part is the one that {@code df} shows.
+     */
     default long totalBytes(Path directory) throws IOException {
         return 0;
     }

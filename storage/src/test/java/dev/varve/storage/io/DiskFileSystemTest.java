@@ -3,6 +3,7 @@ package dev.varve.storage.io;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.withinPercentage;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -348,6 +349,16 @@ class DiskFileSystemTest {
         assertThat(files.usableBytes(Path.of("/proc"))).isEqualTo(Long.MAX_VALUE);
         assertThat(files.usableBytes(directory)).isBetween(1L, Long.MAX_VALUE - 1);
         assertThatThrownBy(() -> files.usableBytes(path("missing"))).isInstanceOf(NoSuchFileException.class);
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void theSizeOfADiskIsWhatDfCountsAsUsedOrAvailable() throws IOException {
+        Process df = new ProcessBuilder("df", "-Pk", directory.toString()).start();
+        String[] fields = df.inputReader().lines().toList().getLast().split(" +", -1);
+        long bytes = (Long.parseLong(fields[2]) + Long.parseLong(fields[3])) << 10;
+        // Other programs write meanwhile.
+        assertThat(files.totalBytes(directory)).isCloseTo(bytes, withinPercentage(3));
     }
 
     @Test
