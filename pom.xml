@@ -30,6 +30,7 @@
     <module>console</module>
     <module>server</module>
     <module>client</module>
+    <module>transfer</module>
     <module>cli</module>
     <module>testkit</module>
     <module>system-tests</module>
@@ -125,6 +126,11 @@
       <dependency>
         <groupId>dev.varve</groupId>
         <artifactId>varve-backup</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.varve</groupId>
+        <artifactId>varve-transfer</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

@@ -11,6 +11,7 @@ module dev.varve.cli {
     requires dev.varve.redis;
     requires dev.varve.server;
     requires dev.varve.storage;
+    requires dev.varve.transfer;
     requires info.picocli;
     requires io.netty.buffer;
     requires io.netty.codec;
@@ -20,7 +21,6 @@ module dev.varve.cli {
     requires io.netty.transport;
     requires java.management;
     requires me.tongfei.progressbar;
-    requires org.apache.commons.compress;
     requires org.jline.reader;
     requires org.jline.terminal;
     requires org.slf4j;

@@ -1,4 +1,5 @@
 /** The commands of Redis, as functions of a view of keys. */
+@SuppressWarnings("module") // The module for transfers is compiled later, so javac cannot see it here.
 module dev.varve.redis {
     requires transitive dev.varve.commands;
     requires dev.varve.lua;
@@ -7,5 +8,7 @@ module dev.varve.redis {
     requires static transitive org.jspecify;
 
     exports dev.varve.redis;
+    exports dev.varve.redis.rdb to
+            dev.varve.transfer;
     exports dev.varve.redis.script;
 }

@@ -23,7 +23,8 @@ module dev.varve.storage {
             dev.varve.server,
             dev.varve.service,
             dev.varve.sharding,
-            dev.varve.testkit;
+            dev.varve.testkit,
+            dev.varve.transfer;
     exports dev.varve.storage.format to
             dev.varve.backup,
             dev.varve.bench,

@@ -5,6 +5,7 @@ import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.storage.StoreOptions;
+import dev.varve.transfer.text.TextInput;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,5 +1,6 @@
 package dev.varve.cli;
 
+import dev.varve.transfer.Wording;
 import java.time.Duration;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -33,11 +34,6 @@ public final class Durations implements ITypeConverter<Duration> {
 
     /** A duration as one may write it. */
     public static String show(Duration duration) {
-        long millis = duration.toMillis();
-        if (millis % 1000 != 0) {
-            return millis + "ms";
-        }
-        long seconds = duration.toSeconds();
-        return seconds % 3600 == 0 ? seconds / 3600 + "h" : seconds % 60 == 0 ? seconds / 60 + "m" : seconds + "s";
+        return Wording.duration(duration);
     }
 }

@@ -4,34 +4,24 @@ import dev.varve.client.RefusedException;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.ReceivedProblem;
 import dev.varve.protocol.UnexpectedAnswerException;
-import dev.varve.storage.io.IoErrors;
-import java.io.EOFException;
+import dev.varve.transfer.InvalidOptionException;
+import dev.varve.transfer.TransferException;
+import dev.varve.transfer.Wording;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.AccessDeniedException;
 import java.nio.file.InvalidPathException;
-import java.nio.file.NoSuchFileException;
-import java.util.regex.Pattern;
-import java.util.zip.ZipException;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.core.exc.JacksonIOException;
 
 /**
- * Failures as sentences for people. This is the one place that words the exceptions of the JDK and of libraries, which
- * often say no more than a path, or the name of a class.
+ * Failures as sentences for people. The exceptions of the JDK and of libraries often say no more than a path, or the
+ * name of a class. Only this class and {@link Wording} word them.
  */
 public final class ErrorMessage {
 
     private static final int MIB_SHIFT = 20;
-
-    /** As in "Unexpected character ('x' (code 120))". */
-    private static final Pattern CHARACTER_CODE = Pattern.compile("\\(('.{1,2}') \\(code [^)]*\\)\\)");
-
-    private static final Pattern TECHNICAL_END =
-            Pattern.compile("((: was expecting)? \\((start marker|JSON String|not recognized)|: enable `).*");
 
     private ErrorMessage() {}
 
@@ -46,18 +36,14 @@ public final class ErrorMessage {
         return switch (failure) {
             case Usage e -> e.getMessage();
             case Failure e -> e.getMessage();
+            case TransferException _, InvalidOptionException _ -> failure.getMessage();
             case RefusedException e -> ofRefusal(e.code(), String.valueOf(e.getMessage()));
             case VarveException e -> e.getMessage();
             case UnexpectedAnswerException e -> e.getMessage();
-            case NoSuchFileException e -> "The file " + e.getFile() + " does not exist.";
-            case AccessDeniedException e -> "No permission to access the file " + e.getFile() + ".";
-            case EOFException _ -> "The input is incomplete: it ends unexpectedly.";
-            case CharacterCodingException _ -> "The text is not valid in its encoding. Save it as UTF-8.";
-            case ZipException e -> "The compressed data is damaged: " + e.getMessage() + ".";
             case UncheckedIOException e when e.getCause() != null -> ofKnown(e.getCause());
             case JacksonIOException e when e.getCause() != null -> ofKnown(e.getCause());
-            case JacksonException e -> "This is not valid JSON: " + json(e) + ".";
-            case IOException e -> IoErrors.describe(e);
+            case JacksonException e -> "This is not valid JSON: " + Wording.json(e) + ".";
+            case IOException e -> Wording.failure(e);
             case InvalidPathException e ->
                 "The path '" + e.getInput() + "' is not valid: " + e.getReason()
                         + ". If the locale cannot represent it, set LC_ALL=C.UTF-8.";
@@ -83,12 +69,5 @@ public final class ErrorMessage {
             case "last-admin" -> message.replace("add force=true", "add --force");
             default -> message;
         };
-    }
-
-    /** What is wrong with JSON, in a few words. The library's own words also name its classes and settings. */
-    public static String json(JacksonException failure) {
-        String message = String.valueOf(failure.getOriginalMessage());
-        message = CHARACTER_CODE.matcher(message).replaceFirst("$1");
-        return TECHNICAL_END.matcher(message).replaceFirst("");
     }
 }

@@ -27,6 +27,7 @@ import dev.varve.cli.user.WhoamiCommand;
 import dev.varve.client.NotFoundException;
 import dev.varve.client.OutcomeUnknownException;
 import dev.varve.storage.io.Environment;
+import dev.varve.transfer.InvalidOptionException;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.UncheckedIOException;
@@ -267,7 +268,7 @@ public final class Main implements Callable<Integer> {
             console.say("varve: " + message);
         }
         return switch (failure) {
-            case Usage _, InvalidPathException _ -> ExitCode.USAGE;
+            case Usage _, InvalidOptionException _, InvalidPathException _ -> ExitCode.USAGE;
             case NotFoundException _ -> ExitCode.NOT_FOUND;
             default -> ExitCode.FAILED;
         };

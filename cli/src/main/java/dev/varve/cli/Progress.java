@@ -1,5 +1,6 @@
 package dev.varve.cli;
 
+import dev.varve.transfer.Meter;
 import java.time.Duration;
 import java.util.Locale;
 import me.tongfei.progressbar.DelegatingProgressBarConsumer;
@@ -11,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * A bar on standard error with rate and time to go, where people look at it; nothing where they do not. Thread-safe;
  * close it before saying anything else.
  */
-public final class Progress implements AutoCloseable {
+public final class Progress implements Meter, AutoCloseable {
 
     private static final int WIDTH_CHARS = 100;
     private static final int UPDATE_MILLIS = 200;
@@ -97,7 +98,7 @@ public final class Progress implements AutoCloseable {
         console.err().flush();
     }
 
-    /** So much more is done. */
+    @Override
     public void step(long steps) {
         if (bar != null) {
             bar.stepBy(steps);
@@ -112,6 +113,7 @@ public final class Progress implements AutoCloseable {
     }
 
     /** Says one line above the bar. */
+    @Override
     public void say(String line) {
         console.err().print(bar == null ? "" : CLEAR_LINE);
         console.say(line);

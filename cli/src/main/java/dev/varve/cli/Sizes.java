@@ -1,5 +1,6 @@
 package dev.varve.cli;
 
+import dev.varve.transfer.Wording;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -43,14 +44,6 @@ public final class Sizes implements ITypeConverter<Long> {
 
     /** A size for people, with three digits or so. */
     public static String show(long bytes) {
-        double size = bytes;
-        int unit = 0;
-        while (size >= 1024 && unit < NAMES.length - 1) {
-            size /= 1024;
-            unit++;
-        }
-        return unit == 0 || size >= 100
-                ? "%.0f %s".formatted(size, NAMES[unit])
-                : String.format(Locale.ROOT, "%.1f %s", size, NAMES[unit]);
+        return Wording.size(bytes);
     }
 }

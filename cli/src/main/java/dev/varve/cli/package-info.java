@@ -7,7 +7,7 @@
  * reports a failure by an exception: {@link dev.varve.cli.Usage} for what the user typed, {@link dev.varve.cli.Failure}
  * and the client's exceptions for what went wrong. Answers go to standard output, everything else to standard error.
  *
- * <p>Every text file that a user names is opened by {@link dev.varve.cli.TextInput}.
+ * <p>Every text file that a user names is opened by {@link dev.varve.transfer.text.TextInput}.
  */
 @NullMarked
 package dev.varve.cli;

@@ -45,7 +45,10 @@ final class Rules {
                             "protocol",
                             "storage")),
             Map.entry("client", List.of("protocol")),
-            Map.entry("cli", List.of("server", "redis", "backup", "client", "commands", "protocol", "storage")),
+            Map.entry("transfer", List.of("redis", "client", "commands", "protocol", "storage")),
+            Map.entry(
+                    "cli",
+                    List.of("server", "redis", "backup", "transfer", "client", "commands", "protocol", "storage")),
             Map.entry("testkit", List.of("storage")),
             Map.entry("bench", List.of("cli", "client", "storage")),
             Map.entry("examples", List.of("storage")));
@@ -206,7 +209,8 @@ final class Rules {
                 "dev.varve.cli..",
                 "dev.varve.client..",
                 "dev.varve.examples..",
-                "dev.varve.testkit..");
+                "dev.varve.testkit..",
+                "dev.varve.transfer..");
     }
 
     private static ArchRule threads() {
@@ -220,7 +224,8 @@ final class Rules {
                 "dev.varve.bench..",
                 "dev.varve.cli..",
                 "dev.varve.client..",
-                "dev.varve.testkit..");
+                "dev.varve.testkit..",
+                "dev.varve.transfer..");
     }
 
     private static ArchRule randomness() {

@@ -1,11 +1,11 @@
 package dev.varve.cli.server;
 
-import dev.varve.cli.Failure;
 import dev.varve.cli.Paths;
 import dev.varve.cli.Spelling;
-import dev.varve.cli.TextInput;
 import dev.varve.cli.Usage;
 import dev.varve.storage.io.IoErrors;
+import dev.varve.transfer.TransferException;
+import dev.varve.transfer.text.TextInput;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -202,7 +202,7 @@ final class Settings {
                     .orElse(null);
         } catch (IOException e) {
             throw new Usage("The configuration file " + file + " cannot be read: " + IoErrors.describe(e) + ".");
-        } catch (Failure e) {
+        } catch (TransferException e) {
             throw new Usage(String.valueOf(e.getMessage()));
         } catch (MarkedYamlEngineException e) {
             // A colon or quotation mark is missed only after the line that lacks it.

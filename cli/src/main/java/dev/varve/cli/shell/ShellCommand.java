@@ -4,7 +4,7 @@ import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
-import dev.varve.cli.TextInput;
+import dev.varve.transfer.text.TextInput;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;

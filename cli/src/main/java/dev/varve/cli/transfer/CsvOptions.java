@@ -1,6 +1,7 @@
 package dev.varve.cli.transfer;
 
 import dev.varve.cli.Usage;
+import dev.varve.transfer.csv.CsvHints;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
@@ -33,9 +34,12 @@ final class CsvOptions {
         return columns != null || header != null || delimiter != null;
     }
 
+    CsvHints hints() {
+        return new CsvHints(columns(), header, delimiter());
+    }
+
     /** The columns of key, value and maybe ttl; null if they are to be found. */
-    @Nullable
-    List<String> columns() {
+    private @Nullable List<String> columns() {
         if (columns == null) {
             return null;
         }
@@ -46,15 +50,8 @@ final class CsvOptions {
         return parts.stream().map(String::strip).toList();
     }
 
-    /** Whether the first line has names; null if that is to be found. */
-    @Nullable
-    Boolean header() {
-        return header;
-    }
-
     /** Null if it is to be found. */
-    @Nullable
-    Character delimiter() {
+    private @Nullable Character delimiter() {
         if (delimiter == null) {
             return null;
         }

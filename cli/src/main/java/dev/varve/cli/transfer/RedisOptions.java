@@ -8,6 +8,7 @@ import dev.varve.cli.CredentialFile;
 import dev.varve.cli.Paths;
 import dev.varve.cli.Usage;
 import dev.varve.server.ClientCertificate;
+import dev.varve.transfer.redis.RedisAddress;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -7,6 +7,15 @@ import dev.varve.cli.Failure;
 import dev.varve.cli.Progress;
 import dev.varve.cli.Usage;
 import dev.varve.client.PercentEncoding;
+import dev.varve.transfer.csv.CsvSource;
+import dev.varve.transfer.files.DirectorySource;
+import dev.varve.transfer.files.ZipSource;
+import dev.varve.transfer.importer.Source;
+import dev.varve.transfer.json.JsonSource;
+import dev.varve.transfer.redis.RedisAddress;
+import dev.varve.transfer.redis.RedisConnection;
+import dev.varve.transfer.redis.RedisSource;
+import dev.varve.transfer.text.SourceText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -151,7 +160,7 @@ final class SourceOptions {
     private Source entries(SourceText text, TransferFormat chosen, byte[] prefixBytes) throws IOException {
         try {
             return chosen == TransferFormat.CSV
-                    ? new CsvSource(text, prefixBytes, csv)
+                    ? new CsvSource(text, prefixBytes, csv.hints())
                     : new JsonSource(text, prefixBytes, emptyValues);
         } catch (IOException | RuntimeException e) {
             text.close();

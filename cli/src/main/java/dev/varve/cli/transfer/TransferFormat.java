@@ -1,6 +1,7 @@
 package dev.varve.cli.transfer;
 
 import dev.varve.cli.Usage;
+import dev.varve.transfer.text.Unpacked;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -35,22 +36,16 @@ enum TransferFormat {
             byte[] head = in.readNBytes(Integer.BYTES);
             boolean isZip = head.length == Integer.BYTES
                     && ZIP_SIGNATURES.contains(ByteBuffer.wrap(head).getInt());
-            String name = nameOf(source.toString());
+            String name = Unpacked.nameOf(source.toString());
             return isZip || isNamedZip(source.toString().toLowerCase(Locale.ROOT))
                     ? ZIP
                     : name.endsWith(".csv") || name.endsWith(".tsv") ? CSV : NDJSON;
         }
     }
 
-    /** A name in lower case, without the suffix that gzip adds. */
-    static String nameOf(String file) {
-        String name = file.toLowerCase(Locale.ROOT);
-        return name.endsWith(".gz") ? name.substring(0, name.length() - ".gz".length()) : name;
-    }
-
     /** Whether a file bears the name of a spreadsheet or table. Those of office programs are zip files. */
     static boolean isNamedTable(String file) {
-        return TABLES.stream().anyMatch(nameOf(file)::endsWith);
+        return TABLES.stream().anyMatch(Unpacked.nameOf(file)::endsWith);
     }
 
     private static boolean isNamedZip(String name) {

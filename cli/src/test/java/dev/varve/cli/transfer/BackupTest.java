@@ -12,6 +12,8 @@ import dev.varve.client.VarveClient;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
+import dev.varve.transfer.redis.RedisAddress;
+import dev.varve.transfer.redis.RedisConnection;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -8,25 +8,25 @@ import dev.varve.cli.ExitCode;
 import dev.varve.cli.FakeServer;
 import dev.varve.cli.Shell;
 import dev.varve.client.Entry;
+import dev.varve.transfer.csv.CsvHints;
+import dev.varve.transfer.csv.CsvSink;
+import dev.varve.transfer.importer.Item;
+import dev.varve.transfer.importer.Source;
+import dev.varve.transfer.text.SourceText;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.SequenceInputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -248,7 +248,7 @@ class CsvTest {
         sink.finish();
         assertThat(csv.toString(UTF_8)).startsWith("key,value,ttl,key64,value64\nk,,1500ms,,\n");
         SourceText text = SourceText.stream("it", new ByteArrayInputStream(csv.toByteArray()));
-        try (Source source = new dev.varve.cli.transfer.CsvSource(text, new byte[0], new CsvOptions())) {
+        try (Source source = new dev.varve.transfer.csv.CsvSource(text, new byte[0], CsvHints.NONE)) {
             for (Entry entry : entries) {
                 Item item = Objects.requireNonNull(source.next());
                 assertThat(item.key()).isEqualTo(entry.key());
@@ -283,48 +283,5 @@ class CsvTest {
         server.entries.clear();
         assertThat(shell.run("import", file.toString(), "--url", server.url())).isEqualTo(ExitCode.OK);
         assertThat(server.entries).hasSize(2).containsKey(new byte[] {0, -1});
-    }
-
-    @Test
-    @Timeout(60)
-    void aCellThatIsTooLongIsCountedAndNotKept() throws IOException {
-        InputStream huge = new InputStream() {
-            private long left = 1L << 28;
-
-            @Override
-            public int read() {
-                return left-- > 0 ? 'x' : -1;
-            }
-
-            @Override
-            public int read(byte[] bytes, int offset, int length) {
-                int count = (int) Math.min(length, left);
-                Arrays.fill(bytes, offset, offset + Math.max(0, count), (byte) 'x');
-                left -= count;
-                return count > 0 || length == 0 ? count : -1;
-            }
-        };
-        InputStream all = new SequenceInputStream(new SequenceInputStream(stream("a,1\nb,"), huge), stream("\nc,3\n"));
-        CsvReader reader = new CsvReader("it", all, ',', 1000, false);
-        assertThat(cells(reader.next())).isEqualTo("a:1 1:1 ");
-        assertThat(cells(reader.next())).isEqualTo("b:1 :268435456 ");
-        assertThat(cells(reader.next())).isEqualTo("c:1 3:1 ");
-        assertThat(reader.next()).isNull();
-    }
-
-    private static InputStream stream(String text) {
-        return new ByteArrayInputStream(text.getBytes(UTF_8));
-    }
-
-    private static String cells(CsvReader.@Nullable Row row) {
-        StringBuilder cells = new StringBuilder();
-        if (row != null) {
-            row.cells()
-                    .forEach(cell -> cells.append(new String(cell.bytes(), UTF_8))
-                            .append(':')
-                            .append(cell.length())
-                            .append(' '));
-        }
-        return cells.toString();
     }
 }

@@ -6,6 +6,8 @@ import dev.varve.cli.Shell;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
+import dev.varve.transfer.redis.RedisAddress;
+import dev.varve.transfer.redis.RedisConnection;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.FakeServer;
 import dev.varve.cli.Shell;
+import dev.varve.transfer.PartFile;
+import dev.varve.transfer.files.PathKeys;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;

@@ -1,0 +1,70 @@
+package dev.varve.transfer;
+
+import dev.varve.storage.io.IoErrors;
+import java.io.EOFException;
+import java.io.IOException;
+import java.nio.charset.CharacterCodingException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.NoSuchFileException;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.regex.Pattern;
+import java.util.zip.ZipException;
+import tools.jackson.core.JacksonException;
+
+/** Sizes, durations and failures as messages show them. */
+public final class Wording {
+
+    private static final String[] NAMES = {"B", "KiB", "MiB", "GiB", "TiB"};
+
+    /** As in "Unexpected character ('x' (code 120))". */
+    private static final Pattern CHARACTER_CODE = Pattern.compile("\\(('.{1,2}') \\(code [^)]*\\)\\)");
+
+    private static final Pattern TECHNICAL_END =
+            Pattern.compile("((: was expecting)? \\((start marker|JSON String|not recognized)|: enable `).*");
+
+    private Wording() {}
+
+    /** A size with three digits or so. */
+    public static String size(long bytes) {
+        double size = bytes;
+        int unit = 0;
+        while (size >= 1024 && unit < NAMES.length - 1) {
+            size /= 1024;
+            unit++;
+        }
+        return unit == 0 || size >= 100
+                ? "%.0f %s".formatted(size, NAMES[unit])
+                : String.format(Locale.ROOT, "%.1f %s", size, NAMES[unit]);
+    }
+
+    /** A duration as an option takes it. */
+    public static String duration(Duration duration) {
+        long millis = duration.toMillis();
+        if (millis % 1000 != 0) {
+            return millis + "ms";
+        }
+        long seconds = duration.toSeconds();
+        return seconds % 3600 == 0 ? seconds / 3600 + "h" : seconds % 60 == 0 ? seconds / 60 + "m" : seconds + "s";
+    }
+
+    /** A sentence about a failure to read or write. */
+    public static String failure(Exception failure) {
+        return switch (failure) {
+            case NoSuchFileException e -> "The file " + e.getFile() + " does not exist.";
+            case AccessDeniedException e -> "No permission to access the file " + e.getFile() + ".";
+            case EOFException _ -> "The input is incomplete: it ends unexpectedly.";
+            case CharacterCodingException _ -> "The text is not valid in its encoding. Save it as UTF-8.";
+            case ZipException e -> "The compressed data is damaged: " + e.getMessage() + ".";
+            case IOException e -> IoErrors.describe(e);
+            default -> String.valueOf(failure.getMessage());
+        };
+    }
+
+    /** What is wrong with JSON, in a few words. The library's own words also name its classes and settings. */
+    public static String json(JacksonException failure) {
+        String message = String.valueOf(failure.getOriginalMessage());
+        message = CHARACTER_CODE.matcher(message).replaceFirst("$1");
+        return TECHNICAL_END.matcher(message).replaceFirst("");
+    }
+}

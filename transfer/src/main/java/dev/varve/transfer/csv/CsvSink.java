@@ -1,0 +1,121 @@
+package dev.varve.transfer.csv;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.varve.client.Entry;
+import dev.varve.client.EntryJson;
+import dev.varve.transfer.PartFile;
+import dev.varve.transfer.exporter.Sink;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.Base64;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A table with the columns {@link CsvLayout#NAMES}. A key or value that text cannot hold, or that a spreadsheet would
+ * compute, stands in base64 in a column of its own.
+ */
+public final class CsvSink implements Sink {
+
+    private static final byte[] EMPTY = {};
+
+    private final @Nullable PartFile file;
+    private final OutputStream out;
+
+    private CsvSink(@Nullable PartFile file, OutputStream out) throws IOException {
+        this.file = file;
+        this.out = out;
+        out.write((String.join(",", CsvLayout.NAMES) + "\n").getBytes(UTF_8));
+    }
+
+    public static CsvSink file(PartFile file) throws IOException {
+        return new CsvSink(file, file);
+    }
+
+    public static CsvSink stream(OutputStream out) throws IOException {
+        return new CsvSink(null, out);
+    }
+
+    @Override
+    public @Nullable String write(Entry entry) throws IOException {
+        boolean isKeyText = isText(entry.key());
+        boolean isValueText = isText(entry.value());
+        writeCell(isKeyText ? entry.key() : EMPTY);
+        out.write(',');
+        writeCell(isValueText ? entry.value() : EMPTY);
+        out.write(',');
+        out.write((entry.ttl() == null ? "" : entry.ttl().toMillis() + "ms").getBytes(UTF_8));
+        out.write(',');
+        writeBase64(isKeyText ? EMPTY : entry.key());
+        out.write(',');
+        writeBase64(isValueText ? EMPTY : entry.value());
+        out.write('\n');
+        return null;
+    }
+
+    /** A zero byte is not text: import and others take such a file for a binary one. */
+    private static boolean isText(byte[] bytes) {
+        for (byte b : bytes) {
+            if (b == 0) {
+                return false;
+            }
+        }
+        String text = EntryJson.utf8(bytes);
+        return text != null && !Formulas.isIn(text);
+    }
+
+    private void writeBase64(byte[] bytes) throws IOException {
+        byte[] base64 = Base64.getEncoder().encode(bytes);
+        if (base64.length > 0 && base64[0] == '+') {
+            out.write(CsvLayout.TEXT_MARK);
+        }
+        out.write(base64);
+    }
+
+    private void writeCell(byte[] cell) throws IOException {
+        boolean isPlain = cell.length == 0 || (cell[0] != ' ' && cell[cell.length - 1] != ' ');
+        for (int i = 0; i < cell.length && isPlain; i++) {
+            isPlain = ",;\t\"\r\n".indexOf(cell[i]) < 0;
+        }
+        if (isPlain) {
+            out.write(cell);
+            return;
+        }
+        out.write('"');
+        int from = 0;
+        for (int i = 0; i < cell.length; i++) {
+            if (cell[i] == '"') { // This one ends a part, and begins the next.
+                out.write(cell, from, i + 1 - from);
+                from = i;
+            }
+        }
+        out.write(cell, from, cell.length - from);
+        out.write('"');
+    }
+
+    @Override
+    public boolean keepsTtl() {
+        return true;
+    }
+
+    /** The rest would have another header. */
+    @Override
+    public boolean keepsParts() {
+        return false;
+    }
+
+    @Override
+    public void finish() throws IOException {
+        out.flush();
+        if (file != null) {
+            file.finish();
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        if (file != null) {
+            file.close();
+        }
+    }
+}

@@ -1,0 +1,160 @@
+package dev.varve.transfer.csv;
+
+import static dev.varve.transfer.csv.CsvLayout.KEY;
+import static dev.varve.transfer.csv.CsvLayout.KEY64;
+import static dev.varve.transfer.csv.CsvLayout.TTL;
+import static dev.varve.transfer.csv.CsvLayout.VALUE;
+import static dev.varve.transfer.csv.CsvLayout.VALUE64;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.varve.client.Keys;
+import dev.varve.protocol.ParameterText;
+import dev.varve.storage.StoreOptions;
+import dev.varve.transfer.Prefix;
+import dev.varve.transfer.TransferException;
+import dev.varve.transfer.importer.Item;
+import dev.varve.transfer.importer.Source;
+import dev.varve.transfer.text.SourceText;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The rows of a CSV file. A row that is no entry can be passed over; one with wrong quotation marks cannot. */
+public final class CsvSource implements Source {
+
+    /** In base64, the longest value takes a third more. */
+    private static final int CELL_BYTES_MAX = StoreOptions.VALUE_BYTES_BOUND / 3 * 4 + 4;
+
+    private static final CsvReader.Cell NO_CELL = new CsvReader.Cell(new byte[0], 0, false, false);
+
+    private final SourceText text;
+    private final byte[] prefix;
+    private final CsvLayout layout;
+    private final CsvReader reader;
+    private long next;
+    private long rowsWithBlanks;
+    private long firstLineWithBlanks;
+
+    public CsvSource(SourceText text, byte[] prefix, CsvHints options) throws IOException {
+        this.text = text;
+        this.prefix = prefix;
+        this.layout = CsvLayout.of(text, options);
+        this.reader = new CsvReader(text.name(), text.text(), layout.delimiter(), CELL_BYTES_MAX, layout.hasBlanks());
+        for (int i = 0; i < layout.rowsBefore(); i++) {
+            reader.next();
+        }
+    }
+
+    @Override
+    public String fingerprint() {
+        return text.fingerprint("CSV");
+    }
+
+    @Override
+    public long steps() {
+        return text.size();
+    }
+
+    @Override
+    public List<String> remarks() {
+        return List.of(layout.remark());
+    }
+
+    @Override
+    public List<String> findings() {
+        return rowsWithBlanks == 0
+                ? List.of()
+                : List.of("In " + rowsWithBlanks + " rows, the key or value begins or ends with a blank, first in line "
+                        + firstLineWithBlanks + ". These blanks were stored.");
+    }
+
+    @Override
+    public void close() throws IOException {
+        text.close();
+    }
+
+    @Override
+    public @Nullable Item next() throws IOException {
+        CsvReader.Row row = reader.next();
+        if (row == null) {
+            return null;
+        }
+        long ordinal = next++;
+        long steps = text.advance();
+        try {
+            return item(row, ordinal, steps);
+        } catch (TransferException e) {
+            String why = text.name() + ", line " + row.line() + ": " + e.getMessage();
+            return Item.unreadable(ordinal, steps, why);
+        }
+    }
+
+    private Item item(CsvReader.Row row, long ordinal, long steps) {
+        if (row.width() > layout.width()) {
+            throw new TransferException("There are " + row.width() + " columns instead of " + layout.width()
+                    + ". Put a value that contains '" + layout.delimiter() + "' in quotation marks.");
+        }
+        if (row.cells().size() <= layout.columns().getOrDefault(VALUE, -1)) {
+            throw new TransferException("The value is missing.");
+        }
+        CsvReader.Cell key = cell(row, KEY);
+        CsvReader.Cell value = cell(row, VALUE);
+        CsvReader.Cell value64 = cell(row, VALUE64);
+        requireOneOf(row, KEY, KEY64);
+        requireOneOf(row, VALUE, VALUE64);
+        if ((key.hasBareBlank() || value.hasBareBlank()) && rowsWithBlanks++ == 0) {
+            firstLineWithBlanks = row.line();
+        }
+        byte[] keyBytes = key.length() > 0 ? key.bytes() : decode(KEY64, cell(row, KEY64));
+        if (keyBytes.length == 0) {
+            throw new TransferException(key.isTooLong() ? "The key is too long." : "The key is empty.");
+        }
+        if (value.isTooLong() || value64.isTooLong()) { // Import names the limit, and does not read the value.
+            long bytes = value.isTooLong() ? value.length() : value64.length() / 4 * 3;
+            return new Item(ordinal, Prefix.add(prefix, keyBytes), bytes, steps, (int) bytes, value::bytes);
+        }
+        return Item.of(
+                ordinal,
+                Prefix.add(prefix, keyBytes),
+                value64.length() > 0 ? decode(VALUE64, value64) : value.bytes(),
+                ttl(cell(row, TTL)),
+                steps);
+    }
+
+    private void requireOneOf(CsvReader.Row row, String text, String base64) {
+        if (cell(row, text).length() > 0 && cell(row, base64).length() > 0) {
+            throw new TransferException("Both " + text + " and " + base64 + " are filled. Empty one of them.");
+        }
+    }
+
+    private static byte[] decode(String column, CsvReader.Cell cell) {
+        byte[] bytes = cell.bytes();
+        boolean isMarked = bytes.length > 0 && bytes[0] == CsvLayout.TEXT_MARK;
+        try {
+            return Base64.getDecoder().decode(isMarked ? Arrays.copyOfRange(bytes, 1, bytes.length) : bytes);
+        } catch (IllegalArgumentException e) {
+            throw new TransferException("The column " + column + " is not valid base64: " + e.getMessage() + ".", e);
+        }
+    }
+
+    private static @Nullable Duration ttl(CsvReader.Cell cell) {
+        String text = new String(cell.bytes(), UTF_8).strip();
+        Duration ttl = text.isEmpty() ? null : ParameterText.timeToLive(text);
+        if (ttl == null && !text.isEmpty()) {
+            throw new TransferException(
+                    "The ttl " + Keys.show(cell.bytes()) + " is invalid. " + ParameterText.TIME_TO_LIVE_REMEDY);
+        }
+        return ttl;
+    }
+
+    /** The cell in the column with this meaning. Some programs leave out empty cells at the end of a row. */
+    private CsvReader.Cell cell(CsvReader.Row row, String meaning) {
+        Integer place = layout.columns().get(meaning);
+        return place == null || place >= row.cells().size()
+                ? NO_CELL
+                : row.cells().get(place);
+    }
+}

@@ -1,0 +1,183 @@
+package dev.varve.transfer.exporter;
+
+import dev.varve.client.CollectionInfo;
+import dev.varve.client.CollectionPart;
+import dev.varve.client.Entry;
+import dev.varve.client.Keys;
+import dev.varve.client.Listed;
+import dev.varve.client.RangeQuery;
+import dev.varve.client.RangeReader;
+import dev.varve.client.VarveClient;
+import dev.varve.client.VarveException;
+import dev.varve.transfer.Meter;
+import dev.varve.transfer.Outage;
+import dev.varve.transfer.Prefix;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Reads a range and hands its entries to a sink; reads on behind the last one when the server was away. One thread. */
+public final class Exporter {
+
+    private static final int REFUSALS_SHOWN_MAX = 20;
+
+    private final VarveClient client;
+    private final Outage outage;
+    private final Meter progress;
+    /** So many bytes of each key are not part of the name in the sink. */
+    private final byte[] prefix;
+    /** Whether the server answers from what it has itself, also while nobody leads. */
+    private final boolean stale;
+
+    private long written;
+    private long writtenBytes;
+    private long refused;
+    private long withoutTtl;
+    private int snapshots;
+    private byte @Nullable [] lastKey;
+
+    /** Whether the present request has brought a whole key. */
+    private boolean answered;
+
+    /** The key of a collection of which more parts may follow, or null. After an outage it is written again. */
+    private byte @Nullable [] begun;
+
+    private long begunBytes;
+
+    public Exporter(VarveClient client, Outage outage, Meter progress, byte[] prefix, boolean stale) {
+        this.client = client;
+        this.outage = outage;
+        this.progress = progress;
+        this.prefix = prefix;
+        this.stale = stale;
+    }
+
+    /** Writes the whole range. */
+    public void run(RangeQuery range, Sink sink) throws IOException {
+        RangeQuery rest = range;
+        while (true) {
+            try {
+                copy(rest, sink);
+                return;
+            } catch (VarveException e) {
+                answered = false;
+                outage.pauseOrThrow(e);
+                rest = lastKey == null ? range : range.withAfter(lastKey);
+            }
+        }
+    }
+
+    private void copy(RangeQuery range, Sink sink) throws IOException {
+        try (RangeReader reader = open(range, sink)) {
+            Listed listed = reader.nextListed();
+            snapshots++;
+            byte[] broken = begun;
+            if (broken != null && !(listed instanceof CollectionPart && Arrays.equals(listed.key(), broken))) {
+                // The collection is gone. An empty first part makes an import drop what was written of it.
+                sink.write(new CollectionPart(name(broken), "set", 0, List.of(), null));
+                begun = null;
+            }
+            for (; listed != null; listed = reader.nextListed()) {
+                write(listed, sink);
+            }
+            endCollection();
+            outage.answered();
+        }
+    }
+
+    private RangeReader open(RangeQuery range, Sink sink) {
+        if (sink.keepsCollections()) {
+            return stale ? client.staleEntriesWithItems(range) : client.entriesWithItems(range);
+        }
+        return stale ? client.staleEntriesWithTypes(range) : client.entriesWithTypes(range);
+    }
+
+    private void write(Listed listed, Sink sink) throws IOException {
+        if (!Arrays.equals(listed.key(), begun)) {
+            endCollection();
+        }
+        switch (listed) {
+            case Entry entry -> {
+                String refusal = sink.write(new Entry(name(entry.key()), entry.value(), entry.ttl()));
+                if (refusal == null) {
+                    written++;
+                    writtenBytes += entry.value().length;
+                    withoutTtl += entry.ttl() != null && !sink.keepsTtl() ? 1 : 0;
+                } else {
+                    refuse(entry.key(), refusal);
+                }
+                done(entry.key());
+                progress.step(entry.value().length);
+            }
+            case CollectionInfo collection -> {
+                refuse(collection.key(), "it holds a " + collection.type() + ", which only NDJSON can keep");
+                done(collection.key());
+            }
+            case CollectionPart part -> {
+                sink.write(new CollectionPart(name(part.key()), part.type(), part.part(), part.items(), part.ttl()));
+                begun = part.key();
+                begunBytes = (part.part() == 0 ? 0 : begunBytes) + part.sizeBytes();
+                progress.step(part.sizeBytes());
+            }
+        }
+    }
+
+    private void endCollection() {
+        if (begun != null) {
+            written++;
+            writtenBytes += begunBytes;
+            done(begun);
+            begun = null;
+        }
+    }
+
+    /** Only a whole key ends an outage. Otherwise a collection that always breaks off would be read for ever. */
+    private void done(byte[] key) {
+        lastKey = key;
+        if (!answered) {
+            answered = true;
+            outage.answered();
+        }
+    }
+
+    private byte[] name(byte[] key) {
+        return prefix.length == 0 ? key : Prefix.strip(prefix, key);
+    }
+
+    private void refuse(byte[] key, String reason) {
+        if (++refused <= REFUSALS_SHOWN_MAX) {
+            progress.say("Skipping the key " + Keys.show(key) + ": " + reason + ".");
+        }
+    }
+
+    /** Entries written. */
+    public long written() {
+        return written;
+    }
+
+    /** Bytes of their values. */
+    public long writtenBytes() {
+        return writtenBytes;
+    }
+
+    /** Keys that the sink cannot keep. */
+    public long refused() {
+        return refused;
+    }
+
+    /** Entries written whose keys end, which the sink does not keep. */
+    public long withoutTtl() {
+        return withoutTtl;
+    }
+
+    /** From how many snapshots of the store the entries come: more than one if the server was away. */
+    public int snapshots() {
+        return snapshots;
+    }
+
+    /** The last key that was dealt with; null before the first. */
+    public byte @Nullable [] lastKey() {
+        return lastKey;
+    }
+}

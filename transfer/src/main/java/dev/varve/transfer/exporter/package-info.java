@@ -1,0 +1,8 @@
+/**
+ * From a server into a sink. The {@link dev.varve.transfer.exporter.Exporter} reads one range, and hands its entries to
+ * a {@link dev.varve.transfer.exporter.Sink}. After an outage it goes on behind the last key.
+ */
+@NullMarked
+package dev.varve.transfer.exporter;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,92 @@
+package dev.varve.transfer.importer;
+
+import dev.varve.client.CollectionPart;
+import dev.varve.transfer.TransferException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One entry of a source.
+ *
+ * @param ordinal its place in the source, from 0; the same in every run over the same source
+ * @param key the key, with the prefix
+ * @param valueBytes the length of the value
+ * @param steps how much of the source the entry is, for the progress bar
+ * @param checksum changes with the key, and with the value or the time at which its file was changed
+ * @param ttl the time after which the key ends; null if it does not end
+ * @param value reads the value; another thread than that of the source may call it
+ * @param part what the item has in place of a value if it is a part of a collection; else null
+ */
+public record Item(
+        long ordinal,
+        byte[] key,
+        long valueBytes,
+        long steps,
+        int checksum,
+        @Nullable Duration ttl,
+        Value value,
+        @Nullable CollectionPart part) {
+
+    /** What a member of a collection adds to a write, besides its strings. */
+    private static final int MEMBER_BYTES = 64;
+
+    private static final Value NO_VALUE = () -> new byte[0];
+
+    /** An item whose key does not end. */
+    public Item(long ordinal, byte[] key, long valueBytes, long steps, int checksum, Value value) {
+        this(ordinal, key, valueBytes, steps, checksum, null, value, null);
+    }
+
+    /** An item whose value is at hand. */
+    public static Item of(long ordinal, byte[] key, byte[] value, @Nullable Duration ttl, long steps) {
+        CRC32C crc = new CRC32C();
+        crc.update(key);
+        crc.update(0);
+        crc.update(value);
+        if (ttl != null) {
+            crc.update(ttl.toString().getBytes(StandardCharsets.US_ASCII));
+        }
+        return new Item(ordinal, key, value.length, steps, (int) crc.getValue(), ttl, () -> value, null);
+    }
+
+    /** A part of a collection. */
+    public static Item of(long ordinal, CollectionPart part, long steps) {
+        CRC32C crc = new CRC32C();
+        crc.update(part.key());
+        crc.update((part.type() + part.part() + part.ttl()).getBytes(StandardCharsets.US_ASCII));
+        for (List<byte[]> item : part.items()) {
+            for (byte[] string : item) {
+                crc.update(string);
+                crc.update(0);
+            }
+        }
+        long bytes = part.sizeBytes() + (long) MEMBER_BYTES * part.items().size();
+        return new Item(ordinal, part.key(), bytes, steps, (int) crc.getValue(), part.ttl(), NO_VALUE, part);
+    }
+
+    /** What the journal needs of this item. */
+    Item withoutContents() {
+        return new Item(ordinal, key, valueBytes, steps, checksum, NO_VALUE);
+    }
+
+    /** A part of the source that is no entry, although what follows may be some. */
+    public static Item unreadable(long ordinal, long steps, String why) {
+        return new Item(ordinal, new byte[0], 0, steps, why.hashCode(), () -> {
+            throw new TransferException(why);
+        });
+    }
+
+    /** Where the value comes from. */
+    public interface Value {
+        /**
+         * Reads the value.
+         *
+         * @throws TransferException if the source is damaged here; the message names the place
+         */
+        byte[] read() throws IOException;
+    }
+}

@@ -1,0 +1,14 @@
+/**
+ * From a source into a server.
+ *
+ * <p>A {@link dev.varve.transfer.importer.Source} lists its items in an order that stays the same from run to run. The
+ * {@link dev.varve.transfer.importer.Importer} sends several at once, and notes in the
+ * {@link dev.varve.transfer.importer.Journal} which the server has acknowledged. The next run skips those.
+ *
+ * <p>A put is repeated until it is acknowledged, which does no harm. {@code PartSequence} does the same for the parts
+ * of a collection, which must not be added twice.
+ */
+@NullMarked
+package dev.varve.transfer.importer;
+
+import org.jspecify.annotations.NullMarked;

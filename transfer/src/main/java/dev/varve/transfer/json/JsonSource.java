@@ -1,0 +1,157 @@
+package dev.varve.transfer.json;
+
+import dev.varve.client.CollectionInfo;
+import dev.varve.client.CollectionPart;
+import dev.varve.client.Entry;
+import dev.varve.client.EntryJson;
+import dev.varve.client.Keys;
+import dev.varve.client.Listed;
+import dev.varve.transfer.Prefix;
+import dev.varve.transfer.TransferException;
+import dev.varve.transfer.Wording;
+import dev.varve.transfer.importer.Item;
+import dev.varve.transfer.importer.Source;
+import dev.varve.transfer.text.SourceText;
+import java.io.IOException;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.core.JsonParser;
+import tools.jackson.core.JsonToken;
+import tools.jackson.core.ObjectReadContext;
+import tools.jackson.core.TokenStreamLocation;
+import tools.jackson.core.exc.JacksonIOException;
+import tools.jackson.core.exc.UnexpectedEndOfInputException;
+
+/**
+ * Entries as JSON objects, {@code {"key":..,"value":..}}, maybe with {@code ttl}: one after another or in an array, on
+ * one line or several, also compressed with gzip. An object may also be a part of a collection. Or the output of
+ * etcdctl. The ordinal is the number of the object.
+ */
+public final class JsonSource implements Source {
+
+    private final SourceText text;
+    private final JsonParser parser;
+    private final byte[] prefix;
+    /** Null if these are entries of Varve. */
+    private final @Nullable EtcdOutput etcd;
+
+    private boolean inArray;
+    private long next;
+
+    /** The key and number of the last part of a collection. */
+    private byte @Nullable [] partsKey;
+
+    private long lastPart;
+
+    /** The later parts that do not follow a part of their key. They are valid, but lines may have been lost. */
+    private long loneParts;
+
+    private String firstLonePart = "";
+
+    /** @param emptyValues whether the output of etcdctl may lack all values */
+    public JsonSource(SourceText text, byte[] prefix, boolean emptyValues) throws IOException {
+        this.text = text;
+        this.etcd = EtcdOutput.of(text, emptyValues);
+        this.parser = EntryJson.FACTORY.createParser(ObjectReadContext.empty(), text.text());
+        this.prefix = prefix;
+    }
+
+    @Override
+    public String fingerprint() {
+        return text.fingerprint("JSON");
+    }
+
+    @Override
+    public long steps() {
+        return text.size();
+    }
+
+    @Override
+    public @Nullable Item next() throws IOException {
+        Listed entry;
+        int line = 1;
+        try {
+            if (etcd != null) {
+                Entry listed = etcd.next(parser);
+                return listed == null ? null : item(listed);
+            }
+            JsonToken token = parser.nextToken();
+            while (token == (inArray ? JsonToken.END_ARRAY : JsonToken.START_ARRAY)) {
+                inArray = !inArray;
+                token = parser.nextToken();
+            }
+            line = parser.currentTokenLocation().getLineNr();
+            if (token == null) {
+                return null;
+            }
+            entry = EntryJson.readListed(parser);
+        } catch (EntryJson.MalformedEntryException e) {
+            throw malformed(line, e.getMessage(), e);
+        } catch (JacksonIOException e) {
+            throw new TransferException(text.name() + ": " + Wording.failure(e), e);
+        } catch (JacksonException e) {
+            // What is not closed is missing at the end, but wrong where it begins.
+            TokenStreamLocation at = e instanceof UnexpectedEndOfInputException ? null : e.getLocation();
+            throw malformed(at == null ? line : at.getLineNr(), Wording.json(e), e);
+        }
+        return switch (entry) {
+            case Entry string -> item(string);
+            case CollectionPart part -> item(part, line);
+            case CollectionInfo _ ->
+                throw malformed(line, "the collection has no \"items\". List it with items=true, or export it", null);
+        };
+    }
+
+    private Item item(CollectionPart part, int line) {
+        if (part.part() > 0 && Arrays.equals(part.key(), partsKey) && part.part() != lastPart + 1) {
+            throw malformed(line, "part " + part.part() + " of a collection follows part " + lastPart, null);
+        }
+        if (part.part() > 0 && !Arrays.equals(part.key(), partsKey) && loneParts++ == 0) {
+            firstLonePart = Keys.show(part.key()) + " in line " + line;
+        }
+        partsKey = part.key();
+        lastPart = part.part();
+        byte[] key = Prefix.add(prefix, part.key());
+        return Item.of(
+                next++, new CollectionPart(key, part.type(), part.part(), part.items(), part.ttl()), text.advance());
+    }
+
+    private Item item(Entry entry) {
+        return Item.of(next++, Prefix.add(prefix, entry.key()), entry.value(), entry.ttl(), text.advance());
+    }
+
+    @Override
+    public List<String> remarks() {
+        return etcd == null ? List.of() : List.of("This is the output of etcdctl.");
+    }
+
+    @Override
+    public List<String> findings() {
+        if (loneParts > 0) {
+            return List.of(loneParts + " later parts of collections did not follow a part of their key, such as "
+                    + firstLonePart + ". They were added to what the server had.");
+        }
+        return etcd == null ? List.of() : etcd.findings();
+    }
+
+    @Override
+    public boolean isWhole() {
+        return etcd == null || etcd.isWhole();
+    }
+
+    private TransferException malformed(int line, @Nullable String why, @Nullable Exception cause) {
+        String form = next > 0
+                ? ""
+                : " Import takes JSON objects {\"key\":\"..\",\"value\":\"..\"}, one after another or in an array;"
+                        + " key64 and value64 hold base64. 'varve batch' stores one object {\"KEY\":\"VALUE\",..}."
+                        + " For CSV, add --format csv.";
+        return new TransferException(text.name() + ", line " + line + ": " + why + "." + form, cause);
+    }
+
+    @Override
+    public void close() throws IOException {
+        text.close();
+    }
+}

@@ -1,0 +1,16 @@
+/**
+ * Moves data between a Varve server and files or other systems. The options and the terminal belong to the module
+ * {@code cli}.
+ *
+ * <pre>
+ * csv, json, files, redis      a package for each kind of data, with its sources and sinks
+ * importer, exporter, text     the two directions, whatever the format, and the reading of text
+ * this package                 what all share
+ * </pre>
+ *
+ * <p>Both directions outlive a restart of the server: see {@link dev.varve.transfer.Outage}.
+ */
+@NullMarked
+package dev.varve.transfer;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,75 @@
+package dev.varve.transfer.redis;
+
+import dev.varve.client.Keys;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** Counts what an import from Redis could not bring, and names some of the keys. */
+public final class Omissions {
+
+    private static final int NAMED_MAX = 5;
+
+    /** Why a key is missing or incomplete. */
+    enum Reason {
+        /** The key has the type of a module. */
+        TYPE,
+        /** The user may not read the key. */
+        FORBIDDEN,
+        /** The key got another type, or lost a group, or is a list that changed between two pieces. */
+        CHANGED,
+        /** Redis does not tell when the fields of a hash expire. */
+        FIELD_EXPIRY
+    }
+
+    private final Map<Reason, Long> counts = new EnumMap<>(Reason.class);
+    private final Map<Reason, List<String>> named = new EnumMap<>(Reason.class);
+    private final Map<String, Long> types = new TreeMap<>();
+
+    public void add(Reason reason, byte[] key) {
+        if (counts.merge(reason, 1L, Long::sum) <= NAMED_MAX) {
+            named.computeIfAbsent(reason, _ -> new ArrayList<>()).add(Keys.show(key));
+        }
+    }
+
+    /** Counts a key of a type that Varve does not have. */
+    void addType(String type, byte[] key) {
+        types.merge(type, 1L, Long::sum);
+        add(Reason.TYPE, key);
+    }
+
+    public boolean isEmpty() {
+        return counts.isEmpty();
+    }
+
+    /** Returns a sentence or two for each reason. */
+    public List<String> findings() {
+        List<String> findings = new ArrayList<>();
+        named.forEach((reason, examples) -> {
+            String such = ", such as " + String.join(", ", examples) + ".";
+            String keys = counts.get(reason) + " keys" + such;
+            findings.add(
+                    switch (reason) {
+                        case TYPE -> "Not imported, because Varve does not have their types: " + types() + such;
+                        case FORBIDDEN ->
+                            "Left out, because this user may not read them: " + keys
+                                    + " Select the user's own keys with --match.";
+                        case CHANGED ->
+                            "Missing or not exact, because they changed while they were read: " + keys
+                                    + " Stop the writers, and import them again.";
+                        case FIELD_EXPIRY ->
+                            "Redis refused HPEXPIRETIME, so the fields of these hashes do not expire: " + keys
+                                    + " Allow that command, and import them again.";
+                    });
+        });
+        return findings;
+    }
+
+    private String types() {
+        List<String> each = new ArrayList<>();
+        types.forEach((type, count) -> each.add(count + " " + type));
+        return String.join(", ", each);
+    }
+}

@@ -1,0 +1,105 @@
+package dev.varve.transfer.redis;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.varve.transfer.TransferException;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * What a Redis server says about itself. A user without the right to send {@code INFO} learns only the role and the
+ * mode, from {@code HELLO}.
+ *
+ * @param fields the values by their names
+ */
+record RedisInfo(RedisAddress address, Map<String, String> fields) {
+
+    private static final Pattern FIELD = Pattern.compile("(?m)^(\\w+):(.*)$");
+    private static final Pattern DATABASE = Pattern.compile("db([0-9]+)=keys=([0-9]+)");
+    private static final Pattern EXPIRING_FIELDS = Pattern.compile("(subexpiry|keys_with_volatile_items)=[1-9]");
+
+    /** A version in the reply to {@code HELLO} that is older than 7.4. */
+    private static final Pattern OLD_VERSION = Pattern.compile("[0-6]\\.|7\\.[0-3]\\.");
+
+    /** Asks the server. */
+    static RedisInfo of(RedisConnection redis, RedisAddress address) throws IOException {
+        Map<String, String> fields = new LinkedHashMap<>();
+        if (redis.ask("INFO") instanceof byte[] text) {
+            FIELD.matcher(new String(text, UTF_8))
+                    .results()
+                    .forEach(field -> fields.put(field.group(1), field.group(2)));
+        } else if (redis.ask("HELLO", "2") instanceof List<?> pairs) {
+            for (int i = 0; i + 1 < pairs.size(); i += 2) {
+                if (pairs.get(i) instanceof byte[] name && pairs.get(i + 1) instanceof byte[] value) {
+                    fields.put(new String(name, UTF_8), new String(value, UTF_8));
+                }
+            }
+        }
+        return new RedisInfo(address, fields);
+    }
+
+    private boolean has(String name, String value) {
+        return value.equals(fields.get(name));
+    }
+
+    /** Whether the server is a node of a Redis Cluster. */
+    boolean isInCluster() {
+        return has("cluster_enabled", "1") || has("mode", "cluster");
+    }
+
+    /** Whether the same process has answered both times. Varve has no ID of its process, but checks its cursors. */
+    boolean isSameProcess(RedisInfo earlier) {
+        String id = fields.getOrDefault("run_id", "");
+        return (!id.isEmpty() || fields.containsKey("redis_version"))
+                && id.equals(earlier.fields.getOrDefault("run_id", ""));
+    }
+
+    /** @throws TransferException if the server is a replica that may lack keys of its master */
+    void requireData() {
+        if (has("role", "replica")) { // The word of HELLO; INFO says "slave".
+            throw new TransferException(address + " is a replica, and this user may not send INFO to see whether it is"
+                    + " synchronized. Allow INFO, or import from the master.");
+        }
+        if (has("role", "slave") && !has("master_link_status", "up")) {
+            throw new TransferException(
+                    address + " is a replica that is not synchronized with its master, so it may lack keys."
+                            + " Wait until INFO shows master_link_status:up, or import from the master. If the master is lost,"
+                            + " send the replica REPLICAOF NO ONE.");
+        }
+    }
+
+    /** Returns the numbers of the databases that have keys. */
+    List<Integer> databases() {
+        return fields.keySet().stream()
+                .filter(name -> name.matches("db[0-9]{1,9}"))
+                .map(name -> Integer.valueOf(name.substring("db".length())))
+                .toList();
+    }
+
+    /** Whether fields of hashes may expire in this database. Redis 7.4 and Valkey 9 count such hashes. */
+    boolean fieldsMayExpire() {
+        String counts = fields.get("db" + address.database());
+        return counts == null
+                ? fields.containsKey("version")
+                        && !OLD_VERSION.matcher(fields.get("version")).lookingAt()
+                : EXPIRING_FIELDS.matcher(counts).find();
+    }
+
+    /** Names the other databases that have keys, a sentence each. */
+    List<String> otherDatabases() {
+        List<String> others = new ArrayList<>();
+        for (Map.Entry<String, String> field : fields.entrySet()) {
+            Matcher database = DATABASE.matcher(field.getKey() + "=" + field.getValue());
+            if (database.lookingAt() && !database.group(1).equals("" + address.database())) {
+                others.add("Another database has " + database.group(2)
+                        + (database.group(2).equals("1") ? " key: " : " keys: ") + address.other(database.group(1)));
+            }
+        }
+        return others;
+    }
+}
