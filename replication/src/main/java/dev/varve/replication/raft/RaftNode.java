@@ -4,6 +4,7 @@ import com.alipay.sofa.jraft.ReplicatorGroup;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.core.Replicator;
+import com.alipay.sofa.jraft.core.ReplicatorType;
 import com.alipay.sofa.jraft.core.State;
 import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.entity.PeerId;
@@ -45,7 +46,8 @@ import org.jspecify.annotations.Nullable;
  * </ol>
  *
  * <p>{@link #watchElectionTimer} cures the first two cases, and {@link #handlePreVoteRequest} the third. Neither skips
- * the pre-vote, so a node that is cut off still cannot depose a leader. Thread-safe.
+ * the pre-vote, so a node that is cut off still cannot depose a leader. {@link #restoreReplicators} corrects a leader
+ * that forgets members. Thread-safe.
  */
 final class RaftNode extends NodeImpl {
 
@@ -106,6 +108,28 @@ final class RaftNode extends NodeImpl {
                 .listReplicators().stream()
                         .<CommitNotices.Follower>map(Replicated::new)
                         .toList();
+    }
+
+    /**
+     * Lets a leader whose transfer has failed send entries to all members again. When a transfer begins, JRaft forgets
+     * the members that it has not reached in this term ({@code clearFailureReplicators}). They would get nothing until
+     * the next election. May wait for the lock of the node, but not for a connection.
+     */
+    void restoreReplicators() {
+        ReplicatorGroup replicators = (ReplicatorGroup) read(REPLICATORS, this);
+        writeLock.lock();
+        try {
+            if (getNodeState() == State.STATE_LEADER) {
+                for (PeerId voter : listPeers()) {
+                    if (!voter.equals(getServerId())) {
+                        replicators.addReplicator(voter, ReplicatorType.Follower, false);
+                    }
+                }
+                listLearners().forEach(learner -> replicators.addReplicator(learner, ReplicatorType.Learner, false));
+            }
+        } finally {
+            writeLock.unlock();
+        }
     }
 
     private record Replicated(ThreadId replicator) implements CommitNotices.Follower {

@@ -419,6 +419,8 @@ public final class ReplicaNode implements AutoCloseable {
                 state.log().clock().follow();
                 state.log().clock().lead();
                 stampedMicros = state.log().state().timeMicros();
+            } else {
+                onPool(node::restoreReplicators);
             }
             haste.led();
             String name = options.identity().node();

@@ -212,6 +212,30 @@ public class MembersTest {
         }
     }
 
+    @Test
+    void aMemberThatWasDownDuringAFailedTransferGetsEntriesAgain() throws Exception {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
+            String first = cluster.awaitLeader(null);
+            startLearner(cluster, "n4", cluster.node(first));
+            cluster.stop("n4");
+            cluster.node(first).stepAside(); // Its successor never reaches n4.
+            String leader = cluster.awaitLeader(first);
+            cluster.stop(first);
+
+            assertThat(change(cluster.node(leader), MemberChange.TRANSFER, first))
+                    .isEmpty();
+            assertThat(change(cluster.node(leader), MemberChange.TRANSFER, leader))
+                    .as("waits for the end of the first transfer")
+                    .isEmpty();
+            long revision = put(cluster.node(leader), "k", "v");
+
+            cluster.startUnready("n4");
+            InProcessCluster.until(
+                    "n4 has the write",
+                    () -> cluster.node("n4").replica().store().revision() >= revision);
+        }
+    }
+
     private static void startLearner(InProcessCluster cluster, String node, ServedStore leader) throws Exception {
         cluster.startStranger(node);
         assertThat(change(leader, MemberChange.ADD_LEARNER, node)).isEmpty();
