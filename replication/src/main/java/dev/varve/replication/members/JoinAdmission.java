@@ -150,9 +150,10 @@ public final class JoinAdmission {
         } else if (replica.leadingTerm() != 0
                 && known.members().voters().size() == 1
                 && known.members().learners().contains(joining)
-                && request.lastIndex() >= replica.state().log().lastIndex()) {
+                && request.lastIndex() >= replica.state().log().lastIndex()
+                && register.isLoaded(from)) {
             // The learner restarted beside the only voter. JRaft considers its log applied until more is committed.
-            repeat(from, MemberRegister.Standing.LEARNER);
+            repeat(from, register.asLearner(register.standingNow(from)));
         }
         String trouble = newcomer == null ? "" : newcomer.trouble;
         reply.answer(new JoinProtocol.Answer(
@@ -255,6 +256,7 @@ public final class JoinAdmission {
         }
         // Either it was taken out in order to get or lose its vote, and does not know that yet; or it was removed.
         boolean changesVote = standing == MemberRegister.Standing.VOTER
+                || standing == MemberRegister.Standing.SPARE
                 || (standing == MemberRegister.Standing.LEARNER
                         && replica.state().isSharded());
         boolean returns = changesVote && !known.hasMember(node);
@@ -276,7 +278,7 @@ public final class JoinAdmission {
                 }
             } else if (newcomer == null || newcomer.attempts.tryBegin()) {
                 boolean surplus = replica.state().isSharded() && isSurplusVoter(known.members(), node);
-                admit(node, joining, surplus ? MemberRegister.Standing.LEARNER : standing, newcomer);
+                admit(node, joining, surplus ? register.asLearner(standing) : standing, newcomer);
             } else {
                 admitting.set(false);
             }
@@ -306,7 +308,7 @@ public final class JoinAdmission {
     private void admit(
             String node, String joining, MemberRegister.@Nullable Standing standing, @Nullable Newcomer newcomer) {
         logger.info("taking in {}", joining);
-        boolean votes = standing != MemberRegister.Standing.LEARNER;
+        boolean votes = standing != MemberRegister.Standing.LEARNER && standing != MemberRegister.Standing.SPARE;
         Runnable begun = () -> repeat(node, standing);
         replica.changes().admit(joining, votes, () -> transport.connect(node), begun, trouble -> {
             admitting.set(false);

@@ -47,7 +47,9 @@ public final class MemberRegister {
         /** The node may join, and does not vote. */
         LEARNER(2),
         /** The node was removed, and cannot join until it is added. */
-        REMOVED(3);
+        REMOVED(3),
+        /** Like {@link #LEARNER}, but a cluster with shards has chosen that, and its balancer may promote the node. */
+        SPARE(4);
 
         private final byte number;
 
@@ -88,6 +90,11 @@ public final class MemberRegister {
             logger.warn("cannot read whether node '{}' may join", node, e);
             return null;
         }
+    }
+
+    /** Returns the standing for a node that does not vote. It stays {@link Standing#LEARNER} if an operator chose that. */
+    Standing asLearner(@Nullable Standing present) {
+        return present == Standing.LEARNER || !replica.state().isSharded() ? Standing.LEARNER : Standing.SPARE;
     }
 
     /** Returns whether {@link #standingNow} can tell the standing of a node. If not, loads it for a later call. */

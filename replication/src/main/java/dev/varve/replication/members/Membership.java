@@ -17,6 +17,7 @@ import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.format.RaftConfiguration;
+import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -84,8 +85,9 @@ public final class Membership {
 
     /**
      * Makes a change; see {@link ServedStore#change}. Waits for a leader if there is none. A transfer of leadership
-     * also waits until no other change is in progress. A change of members with an unknown outcome is requested again.
-     * If it was already made, it is answered as done.
+     * also waits until no other change is in progress. So does each change in a cluster with shards, since its balancer
+     * makes changes too. A change of members with an unknown outcome is requested again. If it was already made, it is
+     * answered as done.
      *
      * @param leftMillis returns the remaining time
      */
@@ -112,7 +114,8 @@ public final class Membership {
             boolean again = failure != null
                     && switch (failure.kind()) {
                         case NO_LEADER -> true;
-                        case OVERLOADED -> transfers || unknown != null; // The last attempt may still be in progress.
+                        // After an unknown outcome, the last attempt may still be in progress.
+                        case OVERLOADED -> transfers || unknown != null || replica.state().isSharded();
                         case OUTCOME_UNKNOWN -> !transfers;
                         default -> false;
                     };
@@ -249,6 +252,16 @@ public final class Membership {
         }
     }
 
+    /** Returns whether an operator has added a node as a learner, or that cannot be read. May wait for the disk. */
+    public boolean staysLearner(String node) {
+        try {
+            return register.standing(node) == MemberRegister.Standing.LEARNER;
+        } catch (IOException e) {
+            logger.warn("cannot read whether node '{}' may vote", node, e);
+            return true;
+        }
+    }
+
     /**
      * Promotes a learner, or makes a voter a learner, because the leader itself wants that. So no rights are checked,
      * and nothing is repeated.
@@ -273,14 +286,14 @@ public final class Membership {
      * by itself.
      */
     private void demote(String node, String member, Consumer<@Nullable StoreException> done) {
-        register.set(node, MemberRegister.Standing.LEARNER, unregistered -> {
+        register.set(node, MemberRegister.Standing.SPARE, unregistered -> {
             if (unregistered != null) {
                 done.accept(unregistered);
                 return;
             }
             replica.changes().dismiss(node, refused -> {
                 if (refused != null) {
-                    complete(node, refused, done);
+                    complete(node, MemberRegister.Standing.SPARE, refused, done);
                 } else {
                     replica.changes().admit(member, false, () -> false, () -> {}, done);
                 }
@@ -299,18 +312,23 @@ public final class Membership {
     }
 
     private void makeChange(MemberChange change, String node, Consumer<@Nullable StoreException> done) {
+        MemberRegister.Standing asLearner = register.asLearner(register.standingNow(node));
         // The standing is registered first, so that any later leader can complete an interrupted change.
         register.set(node, standing(change), failure -> {
             if (failure != null) {
                 done.accept(failure);
             } else {
-                changeMembers(change, node, refused -> complete(node, refused, done));
+                changeMembers(change, node, refused -> complete(node, asLearner, refused, done));
             }
         });
     }
 
-    /** Completes a change. If it failed and the node is still a member, registers the node's actual standing again. */
-    private void complete(String node, @Nullable StoreException trouble, Consumer<@Nullable StoreException> done) {
+    /**
+     * Completes a change. If it failed and the node is still a member, registers the node's actual standing again.
+     *
+     * @param asLearner that standing if the node does not vote
+     */
+    private void complete(String node, MemberRegister.Standing asLearner, @Nullable StoreException trouble, Consumer<@Nullable StoreException> done) {
         if (trouble == null || trouble.kind() == Kind.OUTCOME_UNKNOWN || KnownMembers.member(members(), node) == null) {
             done.accept(trouble);
             return;
@@ -318,7 +336,7 @@ public final class Membership {
         boolean votes = KnownMembers.member(members().voters(), node) != null;
         register.set(
                 node,
-                votes ? MemberRegister.Standing.VOTER : MemberRegister.Standing.LEARNER,
+                votes ? MemberRegister.Standing.VOTER : asLearner,
                 failure -> done.accept(
                         failure == null
                                 ? trouble

@@ -184,6 +184,11 @@ final class ClusterMembers {
         membership.change(change, node, sender, left(deadlineNanos), callback);
     }
 
+    /** See {@link Membership#staysLearner}. */
+    boolean staysLearner(String node) {
+        return membership.staysLearner(node);
+    }
+
     /** See {@link Membership#setVote}. */
     void setVote(String node, boolean votes, Consumer<@Nullable StoreException> callback) {
         membership.setVote(node, votes, callback);

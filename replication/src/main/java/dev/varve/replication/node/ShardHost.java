@@ -49,6 +49,7 @@ public final class ShardHost {
 
     private final NodeParts node;
     private final Timers timers;
+    private final RootMembers members;
     private final ReplicaListeners listeners = new ReplicaListeners();
 
     /** Entries are added under the monitor, and removed under {@link #orders}. */
@@ -95,6 +96,7 @@ public final class ShardHost {
     ShardHost(NodeParts node) {
         this.node = node;
         this.timers = new Timers(node.options().node());
+        this.members = new RootMembers(node.options().node(), this::rootReplica);
     }
 
     /** Returns the name of this node. */
@@ -206,41 +208,9 @@ public final class ShardHost {
         return view == null ? null : view.known();
     }
 
-    /** Returns whether this node is adding another one to the root. None begins while the catalogue holds joins. */
-    public boolean admitsNode() {
-        RootReplica replica = rootReplica();
-        return replica != null && replica.members().isAdmitting();
-    }
-
-    /** Returns whether an operator has removed a node from the cluster, as far as this node knows without its disk. */
-    public boolean isRemoved(String name) {
-        RootReplica replica = rootReplica();
-        return replica != null && replica.members().isRemoved(name);
-    }
-
-    /**
-     * Makes a learner of the root a voter, or a voter a learner. Only the root's leader can do this, and not to itself.
-     * May wait for the lock of the Raft node.
-     *
-     * @param callback receives null once the change is made, or why it is not
-     */
-    public void setVote(String name, boolean votes, Consumer<@Nullable StoreException> callback) {
-        RootReplica replica = rootReplica();
-        if (replica == null) {
-            callback.accept(new StoreException(Kind.NO_LEADER, "node '" + node() + "' is starting or stopping"));
-        } else {
-            replica.members().setVote(name, votes, callback);
-        }
-    }
-
-    /** Finds out whether the cluster has a level or could get it, and changes nothing. The callback gets null if so. */
-    public void checkLevel(int level, Consumer<@Nullable StoreException> callback) {
-        RootReplica replica = rootReplica();
-        if (replica == null) {
-            callback.accept(new StoreException(Kind.NO_LEADER, "node '" + node() + "' is starting or stopping"));
-        } else {
-            replica.members().checkLevel(level, callback);
-        }
+    /** Returns the members of the root. */
+    public RootMembers members() {
+        return members;
     }
 
     /** Returns whether this node has or had a replica of a shard. If so, no split links one. Waits for the disk. */

@@ -477,6 +477,17 @@ class ShardHostTest {
             StoreException refusal =
                     failure(done -> cluster.node(leader).change(MemberChange.PROMOTE, "n6", ADMIN, soon(), done));
             assertThat(refusal).hasMessageContaining("no more than 5 voters");
+
+            RootMembers members = shards.host(leader).members();
+            assertThat(members.staysLearner("n6")).as("the cluster has chosen").isFalse();
+            assertThat(MembersTest.change(cluster.node(leader), MemberChange.ADD_LEARNER, "n6")).isEmpty();
+            assertThat(members.staysLearner("n6")).isTrue();
+            assertThat(failure(done -> members.setVote("n5", false, done))).isNull();
+            assertThat(members.staysLearner("n5")).isFalse();
+            members.setVote("n5", true, _ -> {});
+            assertThat(failure(done -> cluster.node(leader).change(MemberChange.REMOVE, "n5", ADMIN, soon(), done)))
+                    .as("an operator's change waits for that of the balancer")
+                    .isNull();
             // A leader without a majority would wait long for a successor.
             Stream.of("n6", "n5", "n4", "n3", "n2", "n1")
                     .filter(node -> !node.equals(leader))

@@ -46,7 +46,7 @@ public record ClusterPicture(
     /**
      * The members of the root. All other nodes are learners.
      *
-     * @param current the voters and learners that are up to date
+     * @param current the members that are up to date, without the learners that only an operator may promote
      * @param changing true while its members are being changed
      */
     public record Root(String leader, List<String> voters, Set<String> current, boolean changing) {}

@@ -82,8 +82,8 @@ final class RootVotes {
                     Cause.NO_TARGET,
                     0,
                     voter,
-                    () -> "The root needs the vote of '" + voter.name + "', since too few other nodes answer."
-                            + " Start the silent nodes, or add a node.");
+                    () -> "The root needs the vote of '" + voter.name + "', since too few other voters answer."
+                            + " Start the silent nodes, promote a learner, or add a node.");
         }
         return null;
     }

@@ -77,8 +77,10 @@ final class BalancerMemory {
      *
      * @param root the leader's replica of the root
      * @param rootChanges true if a change of its members is under way
+     * @param staysLearner tells by its name whether only an operator may promote a learner
      */
-    ClusterPicture picture(Catalogue catalogue, Picture picture, NodeReport.Replica root, boolean rootChanges) {
+    ClusterPicture picture(Catalogue catalogue, Picture picture, NodeReport.Replica root, boolean rootChanges, Predicate<String> staysLearner) {
+        List<String> voters = root.voters();
         Map<String, Integer> replicas = new HashMap<>();
         catalogue
                 .shards()
@@ -96,8 +98,8 @@ final class BalancerMemory {
                         .toList(),
                 new ClusterPicture.Root(
                         root.node(),
-                        root.voters().stream().map(MessageIds::node).distinct().toList(),
-                        nodesOf(root.members(), member -> isCurrent(picture, Descriptor.ROOT, member)),
+                        voters.stream().map(MessageIds::node).distinct().toList(),
+                        nodesOf(root.members(), member -> isCurrent(picture, Descriptor.ROOT, member) && (voters.contains(member) || !staysLearner.test(MessageIds.node(member)))),
                         rootChanges || root.report().joint()),
                 catalogue.listed().stream()
                         .map(row -> shard(row, catalogue, picture, jobs.getOrDefault(row.id(), List.of())))

@@ -80,7 +80,7 @@ final class BalancerRun {
     /** Takes note of a survey, and makes a plan if one is due. */
     void round(Picture picture) {
         List<Catalogue.Change> removed = jobs.catalogue().drained().stream()
-                .filter(node -> !picture.nodes().contains(node) && host.isRemoved(node))
+                .filter(node -> !picture.nodes().contains(node) && host.members().isRemoved(node))
                 .<Catalogue.Change>map(node -> new Catalogue.Drained(node, false))
                 .toList();
         if (!removed.isEmpty()) { // A later node may have the same name.
@@ -95,7 +95,8 @@ final class BalancerRun {
                 || searches.values().stream().anyMatch(search -> search.key.isDone());
         Job ofRoot = catalogue.jobOf(Descriptor.ROOT);
         if (isDue && root != null && ofRoot == null && catalogue.isEnabled()) {
-            plan(memory.picture(catalogue, picture, root, !voteChange.isDone() || host.admitsNode()), picture);
+            boolean rootChanges = !voteChange.isDone() || host.members().admitsNode();
+            plan(memory.picture(catalogue, picture, root, rootChanges, host.members()::staysLearner), picture);
             planned = jobs.catalogue();
             dueNanos = now + interval(catalogue.balancing()).toNanos();
         }
@@ -147,7 +148,7 @@ final class BalancerRun {
                 var _ = logged(step, jobs.send(new Order.Transfer(lead.from(), lead.shard(), lead.to())));
             }
             case Plan.Vote vote ->
-                voteChange = logged(step, NodeCalls.ended(done -> host.setVote(vote.node(), vote.votes(), done)));
+                voteChange = logged(step, NodeCalls.ended(done -> host.members().setVote(vote.node(), vote.votes(), done)));
         }
         return List.of();
     }

@@ -188,7 +188,7 @@ final class JobDesk {
                         .memberNodes();
                 RequestCheck.checkBasics(wish, keeper.catalogue(), nodes);
             }
-            return NodeCalls.ended(done -> host.checkLevel(ShardAdmin.LEVEL, done));
+            return NodeCalls.ended(done -> host.members().checkLevel(ShardAdmin.LEVEL, done));
         }
 
         private CompletableFuture<byte[]> send(Request request) {

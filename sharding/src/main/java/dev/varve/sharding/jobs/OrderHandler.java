@@ -73,7 +73,7 @@ final class OrderHandler {
     private CompletableFuture<byte[]> split(Order.Split order) {
         ShardLeader leader = leader(order.shard());
         // The row of the job holds later joins. One that has begun before must end first.
-        boolean admits = order.shard() == Descriptor.ROOT && host.admitsNode();
+        boolean admits = order.shard() == Descriptor.ROOT && host.members().admitsNode();
         ReplicaReport report = host.report(order.shard());
         if (admits || report == null || report.joint()) {
             throw new StoreException(Kind.OVERLOADED, "the members of the group are changing");

@@ -17,9 +17,11 @@ import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.jobs.Request.Wish;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
@@ -28,13 +30,14 @@ class BalancerMemoryTest {
 
     private final Scene scene = Scene.sharded();
     private BalancerMemory memory = new BalancerMemory();
+    private final Set<String> wantedLearners = new HashSet<>();
     private long nanos;
 
     private Plan plan() {
         Picture picture = scene.picture();
         memory.observe(scene.catalogue, picture, nanos);
         return Balancer.plan(
-                memory.picture(scene.catalogue, picture, Objects.requireNonNull(picture.leader(0)), false));
+                memory.picture(scene.catalogue, picture, Objects.requireNonNull(picture.leader(0)), false, wantedLearners::contains));
     }
 
     private Plan after(int minutes) {
@@ -179,6 +182,19 @@ class BalancerMemoryTest {
         scene.request(new Wish.Drain("d", false));
         scene.request(new Wish.Move(1, "a", "d"));
         assertThat(scene.catalogue.drained()).containsExactly("e");
+    }
+
+    @Test
+    void aLearnerThatAnOperatorHasAddedIsNotPromoted() {
+        scene.replica("a", 0).voters = THREE;
+        scene.replica("a", 0).learners = List.of("d:1", "e:1");
+        wantedLearners.add("d");
+        assertThat(plan().steps()).containsExactly(new Plan.Vote(Rule.COUNT, "e", true));
+
+        wantedLearners.add("e");
+        scene.request(new Wish.Drain("c", true));
+        assertThat(plan().steps()).containsExactly(new Plan.Move(Rule.DRAIN, 1, "c", "d"));
+        assertThat(plan().obstacles()).singleElement().asString().contains("promote a learner");
     }
 
     @Test

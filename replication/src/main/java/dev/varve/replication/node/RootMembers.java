@@ -1,0 +1,61 @@
+package dev.varve.replication.node;
+
+import dev.varve.storage.StoreException;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** The members of the root, for the jobs of shards. It asks the node's present replica of the root. Thread-safe. */
+public final class RootMembers {
+
+    private final String node;
+    private final Supplier<@Nullable RootReplica> root;
+
+    RootMembers(String node, Supplier<@Nullable RootReplica> root) {
+        this.node = node;
+        this.root = root;
+    }
+
+    /** Returns whether this node is adding another one to the root. None begins while the catalogue holds joins. */
+    public boolean admitsNode() {
+        RootReplica replica = root.get();
+        return replica != null && replica.members().isAdmitting();
+    }
+
+    /** Returns whether an operator has removed a node from the cluster, as far as this node knows without its disk. */
+    public boolean isRemoved(String name) {
+        RootReplica replica = root.get();
+        return replica != null && replica.members().isRemoved(name);
+    }
+
+    /** Returns whether only an operator may promote a learner. May wait for the disk. */
+    public boolean staysLearner(String name) {
+        RootReplica replica = root.get();
+        return replica == null || replica.members().staysLearner(name);
+    }
+
+    /**
+     * Makes a learner of the root a voter, or a voter a learner. Only the root's leader can do this, and not to itself.
+     * May wait for the lock of the Raft node.
+     *
+     * @param callback receives null once the change is made, or why it is not
+     */
+    public void setVote(String name, boolean votes, Consumer<@Nullable StoreException> callback) {
+        run(members -> members.setVote(name, votes, callback), callback);
+    }
+
+    /** Finds out whether the cluster has a level or could get it, and changes nothing. The callback gets null if so. */
+    public void checkLevel(int level, Consumer<@Nullable StoreException> callback) {
+        run(members -> members.checkLevel(level, callback), callback);
+    }
+
+    private void run(Consumer<ClusterMembers> operation, Consumer<@Nullable StoreException> callback) {
+        RootReplica replica = root.get();
+        if (replica == null) {
+            callback.accept(
+                    new StoreException(StoreException.Kind.NO_LEADER, "node '" + node + "' is starting or stopping"));
+        } else {
+            operation.accept(replica.members());
+        }
+    }
+}
