@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * Chooses the next splits, moves and transfers. The {@linkplain Rule rules} take their turns in order. So a later rule
  * gets only the shards and nodes that the earlier ones have left idle.
  *
- * <p>The rules cannot undo each other. No move from a running node adds to the replicas that share a zone. Only a full
+ * <p>The rules cannot undo each other. No move of a working replica adds to the replicas that share a zone. Only a full
  * disk is relieved, by a node that stays emptier, and the rules that even things out fill no disk that far.
  */
 public final class Balancer {
@@ -71,7 +71,7 @@ public final class Balancer {
     // ---- The rules ----
 
     private void replace() {
-        List<Shard> damaged = fewestSurvivorsFirst(shardsOn(host -> host.lost));
+        List<Shard> damaged = fewestSurvivorsFirst(Stream.concat(shardsOn(host -> host.lost), shards.stream().filter(shard -> !shard.failed().isEmpty())).distinct());
         if (!damaged.isEmpty() && draft.hasTooManySilent()) {
             draft.obstacle(
                     Rule.REPLACE,
@@ -83,7 +83,7 @@ public final class Balancer {
             return;
         }
         for (Shard shard : damaged) {
-            draft.voters(shard).stream().filter(host -> host.lost).forEach(host -> leave(Rule.REPLACE, shard, host));
+            draft.voters(shard).stream().filter(host -> host.lost || shard.failed().contains(host.name)).forEach(host -> leave(Rule.REPLACE, shard, host));
         }
     }
 
@@ -303,7 +303,7 @@ public final class Balancer {
 
     // ---- Their steps ----
 
-    /** Takes a replica from a node that is lost or drained. A surplus one needs no replacement. */
+    /** Takes away a replica that has failed, or whose node is lost or drained. A surplus one needs no replacement. */
     private void leave(Rule rule, Shard shard, Host from) {
         int count = shard.voters().size();
         int others = shard.running().size() - (shard.running().contains(from.name) ? 1 : 0);
@@ -317,7 +317,7 @@ public final class Balancer {
                             + " too few replicas of that shard run. Start their nodes.");
         } else if (!draft.isIdle(shard) || others + 1 <= count / 2) {
             return;
-        } else if (count > replicas && others > (count - 1) / 2 && (!from.answers || others >= replicas)) {
+        } else if (count > replicas && others > (count - 1) / 2 && (shard.isUselessOn(from) || others >= replicas)) {
             draft.move(rule, shard, from, null);
         } else {
             copy(rule, shard, from);
@@ -326,7 +326,7 @@ public final class Balancer {
 
     /** Gives a shard a new replica that it needs, in the zone that has the fewest. Waits if those nodes are busy. */
     private void copy(Rule rule, Shard shard, @Nullable Host from) {
-        int costMax = rule == Rule.ZONES ? -1 : from != null && from.answers ? 0 : Integer.MAX_VALUE;
+        int costMax = rule == Rule.ZONES ? -1 : from != null && !shard.isUselessOn(from) ? 0 : Integer.MAX_VALUE;
         List<Host> targets = others(shard).stream()
                 .filter(to -> to.refusal(shard) == null && zoneCost(shard, from, to) <= costMax)
                 .toList();

@@ -25,7 +25,7 @@ public record ClusterPicture(
      * One node.
      *
      * @param zone empty if it has none. It then shares a zone with no other node
-     * @param silence for how long it has not answered; null if it answers
+     * @param silence for how long it has not answered, or its replica of the root has failed; otherwise null
      * @param replicas how many it holds, with those that running jobs add
      */
     public record Node(
@@ -56,6 +56,7 @@ public record ClusterPicture(
      *
      * @param running the voters that take part in the group
      * @param current those of them that are up to date
+     * @param failed the voters whose replicas have failed so long ago that they are replaced
      * @param leftovers the nodes that have yet to delete an old replica
      * @param sizeBytes the size of its files, which a move copies
      * @param ownBytes the size of its own keys; negative if that is unknown
@@ -66,6 +67,7 @@ public record ClusterPicture(
             List<String> voters,
             Set<String> running,
             Set<String> current,
+            Set<String> failed,
             Set<String> leftovers,
             @Nullable String leader,
             long sizeBytes,
@@ -75,6 +77,11 @@ public record ClusterPicture(
 
         boolean isWhole() {
             return leader != null && running.size() == voters.size();
+        }
+
+        /** Returns whether a voter's replica is of no use, so that any other place for it is better. */
+        boolean isUselessOn(Host host) {
+            return !host.answers || failed.contains(host.name);
         }
     }
 

@@ -4,7 +4,7 @@ import java.util.Locale;
 
 /** The rules of the balancer, the most urgent one first. */
 public enum Rule {
-    /** Takes replicas and votes from nodes that have been silent for long. */
+    /** Takes replicas and votes from nodes that have been silent for long, and replaces failed replicas. */
     REPLACE,
     /** Gives each shard its number of replicas, and the root five voters. */
     COUNT,

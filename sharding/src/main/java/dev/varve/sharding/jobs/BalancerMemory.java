@@ -2,6 +2,7 @@ package dev.varve.sharding.jobs;
 
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.ReplicaReport;
 import dev.varve.sharding.balance.ClusterPicture;
 import dev.varve.sharding.balance.ClusterPicture.Capacity;
 import dev.varve.sharding.catalogue.Catalogue;
@@ -29,6 +30,9 @@ final class BalancerMemory {
     /** Since when each silent node has not answered, on the ticker. A jump of the cluster time replaces no node. */
     private final Map<String, Long> silentSinceNanos = new HashMap<>();
 
+    /** The same for the failed replicas of the nodes that answer. */
+    private final Map<Place, Long> failedSinceNanos = new HashMap<>();
+
     private final Map<String, String> zones = new HashMap<>();
 
     /** The jobs whose rest is not over, by number. The catalogue keeps too few of them for a large cluster. */
@@ -42,6 +46,8 @@ final class BalancerMemory {
     private Set<String> nodes = Set.of();
     private long nowNanos;
 
+    private record Place(String node, int shard) {}
+
     /** Must be called for each survey. */
     void observe(Catalogue catalogue, Picture picture, long nanos) {
         nowNanos = nanos;
@@ -50,8 +56,19 @@ final class BalancerMemory {
         catalogue.runningJobs().stream()
                 .map(Job::from)
                 .forEach(from -> nodes.addAll(from == null ? Set.of() : Set.of(from)));
-        nodes.forEach(node -> silentSinceNanos.putIfAbsent(node, nanos));
-        silentSinceNanos.keySet().removeIf(node -> picture.answers(node) || !nodes.contains(node));
+        Set<Place> failed = picture.reports().values().stream()
+                .flatMap(report -> report.replicas().values().stream())
+                .filter(replica -> replica.report().state() == ReplicaReport.State.FAILED)
+                .map(replica -> new Place(replica.node(), replica.report().shard()))
+                .collect(Collectors.toSet());
+        failedSinceNanos.keySet().retainAll(failed);
+        failed.forEach(place -> failedSinceNanos.putIfAbsent(place, nanos));
+        // A node whose root has failed learns of no further shard or user, so it counts as silent.
+        Set<String> silent = nodes.stream()
+                .filter(node -> !picture.answers(node) || failed.contains(new Place(node, Descriptor.ROOT)))
+                .collect(Collectors.toSet());
+        silentSinceNanos.keySet().retainAll(silent);
+        silent.forEach(node -> silentSinceNanos.putIfAbsent(node, nanos));
         zones.keySet().retainAll(nodes);
         picture.reports()
                 .forEach((node, report) -> zones.put(node, report.machine().zone()));
@@ -145,6 +162,7 @@ final class BalancerMemory {
                 voters,
                 nodesOf(row.voters(), member -> picture.runs(id, member)),
                 nodesOf(row.voters(), member -> isCurrent(picture, id, member)),
+                nodesOf(row.voters(), member -> hasFailedFor(catalogue.balancing().replaceAfter(), id, member)),
                 picture.replicas(id).stream()
                         .map(NodeReport.Replica::node)
                         .filter(node -> !wanted.contains(node))
@@ -152,8 +170,18 @@ final class BalancerMemory {
                 leader == null ? null : leader.node(),
                 sizeBytes,
                 ofLeader == null ? -1 : ofLeader.ownBytes().getOrDefault(id, -1L),
-                job != null ? work(job, sizeBytes, picture) : agrees ? null : new ClusterPicture.Work(null, null, 0),
+                job != null && !yieldsToDrain(job, catalogue) ? work(job, sizeBytes, picture) : agrees ? null : new ClusterPicture.Work(null, null, 0),
                 past(id, voters, jobs));
+    }
+
+    private boolean hasFailedFor(Duration time, int shard, String member) {
+        Long since = failedSinceNanos.get(new Place(MessageIds.node(member), shard));
+        return since != null && nowNanos - since >= time.toNanos();
+    }
+
+    /** A move cancels such a refill. On a full disk it would begin again and again, and the drain would never end. */
+    private static boolean yieldsToDrain(Job job, Catalogue catalogue) {
+        return job.kind() == Job.Kind.REFILL && job.step() == Job.Step.FETCH && catalogue.drained().contains(job.to());
     }
 
     private static ClusterPicture.Work work(Job job, long sizeBytes, Picture picture) {

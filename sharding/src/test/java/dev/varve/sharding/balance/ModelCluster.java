@@ -299,6 +299,7 @@ final class ModelCluster {
                 running,
                 running,
                 Set.of(),
+                Set.of(),
                 shard.leader == null ? null : shard.leader.name,
                 shard.bytes(),
                 shard.bytes(),

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.node.ReplicaReport.State;
 import dev.varve.sharding.balance.Balancer;
 import dev.varve.sharding.balance.Plan;
 import dev.varve.sharding.balance.Plan.Cause;
@@ -71,6 +72,43 @@ class BalancerMemoryTest {
         Job job = begin(move, new Wish.Move(1, "c", "d"));
         assertThat(job.rule() + " " + job.user() + job.describe()).isEqualTo("replace move shard 1 from c to d");
         assertThat(plan().steps()).hasSize(1);
+    }
+
+    @Test
+    void aReplicaThatHasFailedForTenMinutesIsReplacedEvenInAWorseZone() {
+        scene.zones.putAll(Map.of("a", "1", "b", "2", "c", "3", "d", "1", "e", "2"));
+        scene.replica("c", 1).state = State.FAILED;
+        assertThat(plan().steps()).isEmpty();
+        scene.replica("c", 1).state = State.RUNNING;
+        assertThat(after(9).steps()).isEmpty();
+        scene.replica("c", 1).state = State.FAILED;
+        assertThat(plan().steps()).isEmpty();
+        assertThat(after(9).steps()).isEmpty();
+
+        Plan.Move move = new Plan.Move(Rule.REPLACE, 1, "c", "d");
+        assertThat(after(1).steps()).containsExactly(move);
+        assertThat(begin(move, new Wish.Move(1, "c", "d")).from()).isEqualTo("c");
+    }
+
+    @Test
+    void aNodeWhoseRootHasFailedGetsNoReplicaAndIsReplaced() {
+        scene.replica("d", 0).state = State.FAILED;
+        scene.request(new Wish.Drain("c", true));
+        assertThat(plan().steps()).containsExactly(new Plan.Move(Rule.DRAIN, 1, "c", "e"));
+        assertThat(after(10).steps()).contains(new Plan.Vote(Rule.REPLACE, "d", false));
+    }
+
+    @Test
+    void aDrainDoesNotWaitForARefillOnItsNode() {
+        scene.on("c").remove(1);
+        scene.succeed(Upkeep.next(1, scene.catalogue, scene.picture()));
+        assertThat(scene.catalogue.runningJobs()).map(Job::kind).containsExactly(Job.Kind.REFILL);
+        scene.request(new Wish.Drain("c", true));
+
+        Plan.Move move = new Plan.Move(Rule.DRAIN, 1, "c", "d");
+        assertThat(plan().steps()).contains(move);
+        begin(move, new Wish.Move(1, "c", "d"));
+        assertThat(scene.catalogue.runningJobs()).map(Job::describe).containsExactly("move shard 1 from c to d");
     }
 
     @Test
