@@ -183,7 +183,7 @@ public final class RestoredKeys implements Closeable {
         }
     }
 
-    /** Sets the listener that is told when another shard is restored. Its task stays. */
+    /** Sets the listener for the restores of further shards. Its task stays. */
     public void noteTo(ProgressListener listener) {
         notes = new ProgressListener() {
             @Override

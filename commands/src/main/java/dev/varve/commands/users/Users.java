@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The users of a store, and its libraries. The thread that applies a change of either replaces the table before anybody
- * is told of the change. Thread-safe.
+ * The users of a store, and its libraries. The thread that applies a change of either replaces the table before it
+ * reports the change. Thread-safe.
  */
 public final class Users {
 

@@ -92,7 +92,7 @@ public final class MemberRegister {
         }
     }
 
-    /** Returns the standing for a node that does not vote. It stays {@link Standing#LEARNER} if an operator chose that. */
+    /** Returns the standing for a node that does not vote. That of an operator's learner stays as it is. */
     Standing asLearner(@Nullable Standing present) {
         return present == Standing.LEARNER || !replica.state().isSharded() ? Standing.LEARNER : Standing.SPARE;
     }

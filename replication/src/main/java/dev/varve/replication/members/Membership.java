@@ -115,7 +115,8 @@ public final class Membership {
                     && switch (failure.kind()) {
                         case NO_LEADER -> true;
                         // After an unknown outcome, the last attempt may still be in progress.
-                        case OVERLOADED -> transfers || unknown != null || replica.state().isSharded();
+                        case OVERLOADED ->
+                            transfers || unknown != null || replica.state().isSharded();
                         case OUTCOME_UNKNOWN -> !transfers;
                         default -> false;
                     };
@@ -328,7 +329,11 @@ public final class Membership {
      *
      * @param asLearner that standing if the node does not vote
      */
-    private void complete(String node, MemberRegister.Standing asLearner, @Nullable StoreException trouble, Consumer<@Nullable StoreException> done) {
+    private void complete(
+            String node,
+            MemberRegister.Standing asLearner,
+            @Nullable StoreException trouble,
+            Consumer<@Nullable StoreException> done) {
         if (trouble == null || trouble.kind() == Kind.OUTCOME_UNKNOWN || KnownMembers.member(members(), node) == null) {
             done.accept(trouble);
             return;

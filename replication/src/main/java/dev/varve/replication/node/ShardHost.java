@@ -75,6 +75,8 @@ public final class ShardHost {
     /** Whether the node was sharded when its root started. A node that applies the first split is ready already. */
     private volatile boolean startedSharded;
 
+    private volatile StartingReplicas starting = new StartingReplicas(List.of());
+
     /** The shards whose restored stores had never run when the root started. */
     @GuardedBy("this")
     private List<Integer> restored = List.of();
@@ -460,6 +462,7 @@ public final class ShardHost {
         List<Integer> found = node.directories().list();
         if (view == null) {
             restored = node.directories().restored();
+            starting = new StartingReplicas(found);
             startedSharded = splitBefore || !found.isEmpty() || !restored.isEmpty();
         }
         if (splitBefore || !found.isEmpty()) {
@@ -468,6 +471,19 @@ public final class ShardHost {
         for (int shard : found) {
             start(shard, false);
         }
+        if (view == null) {
+            watch(starting);
+        }
+    }
+
+    /** A node without the time may be cut off, so its replicas cannot tell whether their shards have leaders. */
+    private void watch(StartingReplicas replicas) {
+        RaftTransport transport = Objects.requireNonNull(port).transport;
+        transport.repeat(() -> replicas.isDone() || transport.isClosed(), StartingReplicas.LOOK_MILLIS, () -> {
+            if (hasTime()) {
+                node.blocking().execute(() -> replicas.look(this::report));
+            }
+        });
     }
 
     /** Called when a replica has passed a split. Starts the child, if this node has it. */
@@ -536,7 +552,9 @@ public final class ShardHost {
     /** Returns why this node is not ready although its root is, or null. */
     @Nullable
     String unready() {
-        return startedSharded && !hasTime() ? "the node waits for the leader of the root to log the time" : null;
+        return startedSharded && !hasTime()
+                ? "the node waits for the leader of the root to log the time"
+                : starting.unready();
     }
 
     /** Hands over all groups that this node leads, in parallel, and waits for the transfers. */

@@ -83,6 +83,9 @@ public final class InProcessCluster implements AutoCloseable {
     /** Runs on the thread that hands a task to the pool of a node. It may throw to reject the task. */
     volatile Runnable beforeTask = () -> {};
 
+    /** Runs on the thread that calls a disk, before that disk is locked. */
+    volatile Runnable beforeDiskCall = () -> {};
+
     /** How long each sync takes on the disk of a node, if not no time at all. */
     private final Map<String, Long> syncNanos = new ConcurrentHashMap<>();
 
@@ -342,6 +345,7 @@ public final class InProcessCluster implements AutoCloseable {
     }
 
     private void delay(String name, String method) {
+        beforeDiskCall.run();
         long nanos = method.equals("sync") ? syncNanos.getOrDefault(name, 0L) : 0;
         for (long end = System.nanoTime() + nanos, left = nanos; left > 0; left = end - System.nanoTime()) {
             LockSupport.parkNanos(left);

@@ -392,6 +392,37 @@ class ShardHostTest {
     }
 
     @Test
+    void aStartingNodeIsNotReadyUntilItsShardHasCaughtUp() throws Exception {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
+            HostedShards shards = new HostedShards(cluster);
+            shards.enable();
+            String late = cluster.other(shards.leader("n1", 1), shards.leader("n1", 0));
+            cluster.stop(late);
+            CompletableFuture<Boolean> free = new CompletableFuture<>();
+            cluster.beforeDiskCall = () -> {
+                if (Thread.currentThread().getName().equals("varve-shard-1-" + late)) {
+                    free.join();
+                }
+            };
+
+            try {
+                cluster.startUnready(late);
+                until(
+                        "the root is ready",
+                        () -> cluster.node(late).replica() instanceof RootReplica root
+                                && root.unready(() -> false) == null
+                                && shards.host(late).hasTime());
+                assertThat(cluster.node(late).unready()).isNotNull();
+            } finally {
+                free.complete(true);
+            }
+
+            until("the node is ready", () -> cluster.node(late).unready() == null);
+            assertThat(shards.report(late, 1).state()).isEqualTo(ReplicaReport.State.RUNNING);
+        }
+    }
+
+    @Test
     void aDamagedShardFailsAloneAndIsFetchedAgainWithRebuild() throws Exception {
         try (InProcessCluster cluster = InProcessCluster.calm()) {
             HostedShards shards = new HostedShards(cluster);
@@ -480,7 +511,8 @@ class ShardHostTest {
 
             RootMembers members = shards.host(leader).members();
             assertThat(members.staysLearner("n6")).as("the cluster has chosen").isFalse();
-            assertThat(MembersTest.change(cluster.node(leader), MemberChange.ADD_LEARNER, "n6")).isEmpty();
+            assertThat(MembersTest.change(cluster.node(leader), MemberChange.ADD_LEARNER, "n6"))
+                    .isEmpty();
             assertThat(members.staysLearner("n6")).isTrue();
             assertThat(failure(done -> members.setVote("n5", false, done))).isNull();
             assertThat(members.staysLearner("n5")).isFalse();

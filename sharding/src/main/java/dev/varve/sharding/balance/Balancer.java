@@ -71,7 +71,10 @@ public final class Balancer {
     // ---- The rules ----
 
     private void replace() {
-        List<Shard> damaged = fewestSurvivorsFirst(Stream.concat(shardsOn(host -> host.lost), shards.stream().filter(shard -> !shard.failed().isEmpty())).distinct());
+        List<Shard> damaged = fewestSurvivorsFirst(Stream.concat(
+                        shardsOn(host -> host.lost),
+                        shards.stream().filter(shard -> !shard.failed().isEmpty()))
+                .distinct());
         if (!damaged.isEmpty() && draft.hasTooManySilent()) {
             draft.obstacle(
                     Rule.REPLACE,
@@ -83,7 +86,9 @@ public final class Balancer {
             return;
         }
         for (Shard shard : damaged) {
-            draft.voters(shard).stream().filter(host -> host.lost || shard.failed().contains(host.name)).forEach(host -> leave(Rule.REPLACE, shard, host));
+            draft.voters(shard).stream()
+                    .filter(host -> host.lost || shard.failed().contains(host.name))
+                    .forEach(host -> leave(Rule.REPLACE, shard, host));
         }
     }
 

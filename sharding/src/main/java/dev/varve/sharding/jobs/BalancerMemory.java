@@ -96,7 +96,12 @@ final class BalancerMemory {
      * @param rootChanges true if a change of its members is under way
      * @param staysLearner tells by its name whether only an operator may promote a learner
      */
-    ClusterPicture picture(Catalogue catalogue, Picture picture, NodeReport.Replica root, boolean rootChanges, Predicate<String> staysLearner) {
+    ClusterPicture picture(
+            Catalogue catalogue,
+            Picture picture,
+            NodeReport.Replica root,
+            boolean rootChanges,
+            Predicate<String> staysLearner) {
         List<String> voters = root.voters();
         Map<String, Integer> replicas = new HashMap<>();
         catalogue
@@ -116,7 +121,10 @@ final class BalancerMemory {
                 new ClusterPicture.Root(
                         root.node(),
                         voters.stream().map(MessageIds::node).distinct().toList(),
-                        nodesOf(root.members(), member -> isCurrent(picture, Descriptor.ROOT, member) && (voters.contains(member) || !staysLearner.test(MessageIds.node(member)))),
+                        nodesOf(
+                                root.members(),
+                                member -> isCurrent(picture, Descriptor.ROOT, member)
+                                        && (voters.contains(member) || !staysLearner.test(MessageIds.node(member)))),
                         rootChanges || root.report().joint()),
                 catalogue.listed().stream()
                         .map(row -> shard(row, catalogue, picture, jobs.getOrDefault(row.id(), List.of())))
@@ -162,7 +170,9 @@ final class BalancerMemory {
                 voters,
                 nodesOf(row.voters(), member -> picture.runs(id, member)),
                 nodesOf(row.voters(), member -> isCurrent(picture, id, member)),
-                nodesOf(row.voters(), member -> hasFailedFor(catalogue.balancing().replaceAfter(), id, member)),
+                nodesOf(
+                        row.voters(),
+                        member -> hasFailedFor(catalogue.balancing().replaceAfter(), id, member)),
                 picture.replicas(id).stream()
                         .map(NodeReport.Replica::node)
                         .filter(node -> !wanted.contains(node))
@@ -170,7 +180,9 @@ final class BalancerMemory {
                 leader == null ? null : leader.node(),
                 sizeBytes,
                 ofLeader == null ? -1 : ofLeader.ownBytes().getOrDefault(id, -1L),
-                job != null && !yieldsToDrain(job, catalogue) ? work(job, sizeBytes, picture) : agrees ? null : new ClusterPicture.Work(null, null, 0),
+                job != null && !yieldsToDrain(job, catalogue)
+                        ? work(job, sizeBytes, picture)
+                        : agrees ? null : new ClusterPicture.Work(null, null, 0),
                 past(id, voters, jobs));
     }
 
@@ -181,7 +193,9 @@ final class BalancerMemory {
 
     /** A move cancels such a refill. On a full disk it would begin again and again, and the drain would never end. */
     private static boolean yieldsToDrain(Job job, Catalogue catalogue) {
-        return job.kind() == Job.Kind.REFILL && job.step() == Job.Step.FETCH && catalogue.drained().contains(job.to());
+        return job.kind() == Job.Kind.REFILL
+                && job.step() == Job.Step.FETCH
+                && catalogue.drained().contains(job.to());
     }
 
     private static ClusterPicture.Work work(Job job, long sizeBytes, Picture picture) {

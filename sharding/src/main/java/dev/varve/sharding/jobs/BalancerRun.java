@@ -80,7 +80,8 @@ final class BalancerRun {
     /** Takes note of a survey, and makes a plan if one is due. */
     void round(Picture picture) {
         List<Catalogue.Change> removed = jobs.catalogue().drained().stream()
-                .filter(node -> !picture.nodes().contains(node) && host.members().isRemoved(node))
+                .filter(node ->
+                        !picture.nodes().contains(node) && host.members().isRemoved(node))
                 .<Catalogue.Change>map(node -> new Catalogue.Drained(node, false))
                 .toList();
         if (!removed.isEmpty()) { // A later node may have the same name.
@@ -148,7 +149,8 @@ final class BalancerRun {
                 var _ = logged(step, jobs.send(new Order.Transfer(lead.from(), lead.shard(), lead.to())));
             }
             case Plan.Vote vote ->
-                voteChange = logged(step, NodeCalls.ended(done -> host.members().setVote(vote.node(), vote.votes(), done)));
+                voteChange =
+                        logged(step, NodeCalls.ended(done -> host.members().setVote(vote.node(), vote.votes(), done)));
         }
         return List.of();
     }

@@ -37,8 +37,8 @@ class BalancerMemoryTest {
     private Plan plan() {
         Picture picture = scene.picture();
         memory.observe(scene.catalogue, picture, nanos);
-        return Balancer.plan(
-                memory.picture(scene.catalogue, picture, Objects.requireNonNull(picture.leader(0)), false, wantedLearners::contains));
+        return Balancer.plan(memory.picture(
+                scene.catalogue, picture, Objects.requireNonNull(picture.leader(0)), false, wantedLearners::contains));
     }
 
     private Plan after(int minutes) {
