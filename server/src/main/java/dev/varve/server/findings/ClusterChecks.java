@@ -46,8 +46,10 @@ public final class ClusterChecks {
                     "Start the missing nodes, or repair the network between their --raft addresses. A majority of the"
                             + " voters must be connected. 'varve cluster status' shows them."));
         }
-        status.members().forEach(member -> found.addAll(member(member, status.node(), overdueIndex)));
-        found.addAll(voters(status.members()));
+        status.members().forEach(member -> found.addAll(member(member, status, overdueIndex)));
+        if (!status.sharded()) { // A fourth node holds shards, and the balancer chooses the voters.
+            found.addAll(voters(status.members()));
+        }
         found.addAll(versions(status.members()));
         status.certificates().forEach(certificate -> found.addAll(certificate(certificate, now)));
         return found;
@@ -70,7 +72,7 @@ public final class ClusterChecks {
                 .toList();
     }
 
-    private static List<Finding> member(Member member, String observer, long overdueIndex) {
+    private static List<Finding> member(Member member, ClusterStatus status, long overdueIndex) {
         String node = member.name();
         String trouble = member.trouble() == null ? "." : ": " + Words.stopped(member.trouble());
         if (!member.reachable()) {
@@ -78,9 +80,11 @@ public final class ClusterChecks {
                     "silent-node",
                     WARNING,
                     node,
-                    node + " does not answer " + observer + trouble,
+                    node + " does not answer " + status.node() + trouble,
                     "Start " + node + ", or read its log and check the network to its --raft address. If it is gone"
-                            + " for good, run 'varve cluster remove " + node + "'."));
+                            + " for good, run "
+                            + (status.sharded() ? "'varve cluster drain " + node + "', and then " : "")
+                            + "'varve cluster remove " + node + "'."));
         }
         if (member.role().equals("failed")) {
             return List.of(new Finding(

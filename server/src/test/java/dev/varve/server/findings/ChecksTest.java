@@ -289,6 +289,18 @@ class ChecksTest {
     }
 
     @Test
+    void withShardsAFourthVoterIsNoProblemAndALostNodeIsDrainedFirst() {
+        List<Member> members =
+                List.of(voter("a"), voter("b"), voter("c"), member("d", "follower", true, false, 0, null, null));
+        ClusterStatus status = new ClusterStatus("kv", "a", "a", 1, 8, "0.4.0", members, List.of(), true);
+        assertThat(ClusterChecks.check(status, 100, NOW))
+                .singleElement()
+                .extracting(Finding::remedy)
+                .asString()
+                .endsWith("run 'varve cluster drain d', and then 'varve cluster remove d'.");
+    }
+
+    @Test
     void anEntryIsOverdueFiveSecondsAfterItsCommit() {
         CommitHistory commits = new CommitHistory();
         for (long second = 1; second <= 20; second++) {
