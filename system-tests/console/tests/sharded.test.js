@@ -65,7 +65,10 @@ async function splitBusyShard(server, page) {
   const trouble = problem(page, /Shard 2 gets \d+\s% of all requests/);
   const dialog = page.getByRole('dialog');
   await eventually(async () => {
+    if (await dialog.isVisible()) return; // A click can arrive although its time has run out.
     await server.redisAll([...KEYS, ...KEYS].map((key) => ['GET', key])).catch(() => {});
+    const { findings } = await server.json('/v1/admin/findings?nodes=all');
+    assert.ok(findings.some(({ id }) => id === 'shard-load'), JSON.stringify(findings));
     await trouble.filter({ hasText: 'where its requests halve' }).getByRole('button').click({ timeout: 1000 });
   });
   const key = await dialog.getByLabel('First key of the new shard').inputValue();
@@ -87,6 +90,16 @@ async function checkOtherPages(page) {
   await page.getByText('The replicas of the root and of 3 shards are equal.').waitFor();
 }
 
+/** A user who has only `monitor` sees the shards, but no key and no button. */
+async function checkMonitor(server, open, node) {
+  const page = await open('#/shards', { node, secret: await server.addUser('max', [{ monitor: true }]) });
+  await row(page, 'Shards by node', '3 from (hidden)').waitFor();
+  await row(page, 'Jobs', 'Split shard 2 at (hidden)').waitFor();
+  assert.doesNotMatch(await page.content(), /user:1/);
+  assert.equal(await page.locator('#page').getByRole('button').count(), 0);
+  await page.close();
+}
+
 async function replaceLostReplicas(server, page, lost, spare) {
   await lost.kill();
   await go(page, 'Overview');
@@ -94,8 +107,9 @@ async function replaceLostReplicas(server, page, lost, spare) {
   await page.getByRole('link', { name: 'Show the shards' }).click();
   const trouble = problem(page, `lost a replica, because ${lost.id} does not answer.`);
   await trouble.getByText('The balancer is paused').waitFor();
-  await confirm(await openDialog(page, `Move shard 1: from ${lost.id}`, trouble), 'Move');
-  await trouble.getByText('Shards 2 and 3 have').waitFor();
+  // The balancer would avoid the spare node for shard 2, because that move was cancelled.
+  await confirm(await openDialog(page, `Move shard 2: from ${lost.id}`, trouble), 'Move');
+  await trouble.getByText('Shards 1 and 3 have').waitFor();
 
   await confirm(await openDialog(page, `Drain: ${lost.id}`, trouble), 'Drain');
   await confirm(await openDialog(page, 'Resume: the balancer', page.locator('#page > .head')), 'Resume');
@@ -105,7 +119,7 @@ async function replaceLostReplicas(server, page, lost, spare) {
 
   await paste(server, await openDialog(page, `Stop the drain: ${lost.id}`), 'varve');
   await page.keyboard.press('Escape');
-  await page.getByRole('button', { name: `Drain: ${lost.id}` }).waitFor();
+  await page.getByRole('button', { name: `Drain: ${lost.id}`, exact: true }).waitFor();
 }
 
 test.sharded('an operator mends a stalled move, a busy shard and lost replicas', async ({ server, open }) => {
@@ -124,6 +138,7 @@ test.sharded('an operator mends a stalled move, a busy shard and lost replicas',
 
   await cancelStalledMove(server, page, home, spare);
   await splitBusyShard(server, page);
+  await checkMonitor(server, open, home);
   await checkOtherPages(page);
   await replaceLostReplicas(server, page, other, spare);
   assert.equal((await server.json('/v1/keys?count_only=true')).count, KEYS.length);

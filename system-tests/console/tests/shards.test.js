@@ -49,12 +49,20 @@ test('Shards lists 480 shards on 30 nodes in parts, and offers no change without
 test('Shards names lost replicas and missing leaders, and proposes a node in the lost zone', async ({ open }) => {
   const scene = new Scene(6, ['g', 'n']);
   scene.silence('n2');
+  scene.status.nodes[5].roomBytes = 0;
   const page = await scene.show(await open('#/users'));
   await says(page, 'Shards 1 and 2 have lost a replica, because n2 does not answer.');
   await problems(page).getByText(/One more failure can stop a shard.*The balancer does that in 7\smin/).waitFor();
 
+  scene.status.balancer.obstacles.push({ cause: 'no-target', node: 'n2', text: "No node fits. Run 'varve <b>'." });
+  await problems(page).getByText('The balancer cannot do that now.').waitFor();
+  assert.equal(await problems(page).locator('code').innerText(), 'varve <b>');
+  scene.status.balancer.obstacles.pop();
+
   const dialog = await openDialog(page, 'Move shard 1: from n2');
   assert.equal(await command(dialog), 'varve shards move 1 --from=n2 --to=n5');
+  const targets = dialog.locator('select').last().locator('option');
+  assert.deepEqual(await targets.evaluateAll((all) => all.map(({ value }) => value)), ['n5', 'n4', '']);
   await assertAccessible(page);
   await dialog.getByLabel('From').selectOption('');
   await submit(dialog, 'Move');
@@ -85,9 +93,35 @@ test('Shards proposes to split a busy shard where its load halves, but not a bus
   await submit(dialog, 'Split');
   assert.deepEqual(scene.changes, ['POST split?key=user%FF', 'POST split?shard=1']);
 
+  const split = scene.addJob({ kind: 'split', step: 'trim', shard: 2, child: 3 });
+  await problems(page).getByText('This figure is from before its split.').waitFor();
+  Object.assign(split, { step: 'done', ended: split.started });
+  scene.setLoad([50, 950]);
+  await problems(page).getByText('Most of them go to one key or kept prefix').waitFor();
   scene.window.keys.push({ ...scene.window.shards[1], name: 'user:<b>', reads: 9000 });
   await problems(page).getByText('The key user:<b> gets most of them').waitFor();
   assert.equal(await problems(page).getByRole('button').count(), 0);
+});
+
+test('Shards calls a shard busy by the rule of doctor', async ({ open }) => {
+  const page = await open('#/users');
+  function tones(nodes, rates, middle = { key: 'x' }) {
+    const scene = new Scene(nodes, ['m'].slice(0, rates.length - 1));
+    scene.setLoad(rates, middle);
+    return page.evaluate(async ([status, window]) => {
+      const [{ Actions }, { ShardLoad }, { troubles }] = await Promise.all(['actions', 'load', 'troubles']
+        .map((name) => import(`./pages/shards/${name}.js`)));
+      return troubles(new Actions(status, new ShardLoad([{ windows: [window] }]))).map(({ tone }) => tone || 'note');
+    }, [scene.status, scene.window]);
+  }
+
+  assert.deepEqual(await tones(3, [210, 790]), []);
+  assert.deepEqual(await tones(3, [190, 810]), ['note']);
+  assert.deepEqual(await tones(3, [0, 99]), []);
+  assert.deepEqual(await tones(3, [0, 2000]), ['warn']);
+  assert.deepEqual(await tones(3, [0, 2000], null), ['note']);
+  assert.deepEqual(await tones(3, [2000]), []);
+  assert.deepEqual(await tones(4, [2000]), ['warn']);
 });
 
 test('Shards notices a move without progress, and shows what holds up the balancer', async ({ open }) => {
@@ -98,13 +132,16 @@ test('Shards notices a move without progress, and shows what holds up the balanc
   await rows(page).first().waitFor();
   await page.clock.setFixedTime(Date.now() + 300_000);
   await says(page, /^Job 1 has made no progress for at least \d+\smin\.$/);
-  await problems(page).getByText("Move shard 1 from n3 to n4: node 'n4' reports: no space.").waitFor();
+  await problems(page).getByText("from n3 to n4”. Last report: node 'n4' reports: no space.").waitFor();
   await submit(await openDialog(page, 'Cancel: job 1', problems(page)), 'Cancel the move');
 
   job.kind = 'refill';
   await problems(page).getByRole('button', { name: 'Move shard 1: from n4' }).waitFor();
   job.doneBytes++;
   await says(page, 'Each shard has a leader, and no replica is lost.');
+  scene.status.shards[0].replicas[2].state = 'fetching';
+  await says(page, 'Shard 1 has lost its replica on n3.');
+  scene.status.shards[0].replicas[2].state = 'follower';
   scene.status.shards[1].replicas.pop();
   await says(page, 'Shard 2 has fewer than 3 replicas.');
   scene.status.shards[1].replicas.push(scene.status.shards[0].replicas[0]);
@@ -116,17 +153,24 @@ test('Shards notices a move without progress, and shows what holds up the balanc
 
 test('with shards, the first sentence of Overview goes by their replicas', async ({ open }) => {
   const page = await open('#/users');
-  function sentence(silent, leader = 'n6') {
+  function sentence(silent, leader = 'n6', target = null) {
     const scene = new Scene(6, ['m']);
+    if (target) {
+      scene.status.shards[0].replicas.push({ node: target, state: 'fetching' });
+      scene.addJob({ shard: 1, from: 'n1', to: target });
+    }
     for (const id of silent) scene.silence(id);
     const members = scene.status.nodes.map(({ id, answers }) => ({ id, reachable: answers, voter: true }));
-    return page.evaluate(async ([status, shards]) =>
-      (await import('./pages/overview/health.js')).health(status, [], shards)[1],
-    [{ cluster: 'c', sharded: true, leader, members }, scene.status.shards]);
+    return page.evaluate(async ([status, { shards, jobs }]) =>
+      (await import('./pages/overview/health.js')).health(status, [], shards, jobs)[1],
+    [{ cluster: 'c', sharded: true, leader, members }, scene.status]);
   }
 
   assert.equal(await sentence([]), 'The cluster is healthy: 6 nodes and 2 shards.');
   assert.equal(await sentence(['n1']), 'n1 does not answer. Writes go on; one more failure can stop a shard.');
+  // The target of a move does not count in the majority yet.
+  assert.match(await sentence(['n1'], 'n6', 'n5'), /Writes go on; one more failure/);
+  assert.match(await sentence(['n5'], 'n6', 'n5'), /Writes go on; 2 more failures/);
   assert.equal(await sentence(['n1', 'n2']),
     'n1 and n2 do not answer. Shard 1 has no leader, so its keys are unavailable.');
   assert.equal(await sentence([], null), 'The root has no leader, so changes of users, members and shards wait.');

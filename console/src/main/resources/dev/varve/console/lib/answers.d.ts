@@ -237,6 +237,6 @@ export interface Shards {
     paused: boolean;
     splitBytes: number;
     replaceAfterSeconds: number;
-    obstacles: { cause: string; text: string }[];
+    obstacles: { cause: string; node: string | null; text: string }[];
   } | null;
 }

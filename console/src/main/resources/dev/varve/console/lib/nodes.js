@@ -43,7 +43,10 @@ export const tone = ({ severity }) => (severity === 'error' ? 'bad' : severity =
 /** @param {Finding} finding */
 export const aboutBackups = ({ id }) => /backup|archive|drill/.test(id);
 
+/** Shows the quoted commands of a remedy as code. @param {string} remedy */
+export const withCommands = (remedy) =>
+  remedy.split(/\B'([^']+)'\B/).map((part, i) => (i % 2 ? h('code', null, part) : part));
+
 /** @param {Finding[]} list */
 export const findings = (list) => list.map((f) => h('div', { class: 'finding', key: `${f.id} ${f.node}` },
-  badge(tone(f), f.severity), h('div', null, h('p', null, f.message),
-    h('p', 'muted', f.remedy.split(/\B'([^']+)'\B/).map((part, i) => (i % 2 ? h('code', null, part) : part))))));
+  badge(tone(f), f.severity), h('div', null, h('p', null, f.message), h('p', 'muted', withCommands(f.remedy)))));

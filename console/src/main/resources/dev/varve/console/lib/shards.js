@@ -1,6 +1,6 @@
 // What several pages say about shards.
 import { count, listed } from './format.js';
-/** @import { Replica, Shard } from './answers.js' */
+/** @import { Job, Replica, Shard } from './answers.js' */
 
 /** A sentence names at most so many shards. */
 const NAMED_MAX = 5;
@@ -8,13 +8,25 @@ const NAMED_MAX = 5;
 /** Whether its node is silent, lacks it, or cannot run it. @param {Replica} replica */
 export const isLost = ({ state }) => ['missing', 'failed', 'silent'].includes(state);
 
-/** The replicas that count in the majority. @param {Shard} shard */
-export const members = ({ replicas }) => replicas.filter(({ state }) => state !== 'joining' && state !== 'leaving');
+/** @param {Replica} replica */
+const works = ({ state }) => ['leader', 'follower', 'behind'].includes(state);
 
-/** How many more replicas may fail before the shard loses its majority. @param {Shard} shard */
-export const spareReplicas = (shard) =>
-  shard.replicas.filter(({ state }) => ['leader', 'follower', 'behind'].includes(state)).length
-    - (Math.floor(members(shard).length / 2) + 1);
+/** @param {Job} job */
+export const isRunning = ({ step }) => step !== 'done' && step !== 'cancelled';
+
+/**
+ * The replicas that count in the majority. The target of a move counts only once it works.
+ * @param {Shard} shard @param {Job[]} jobs
+ */
+export function members({ id, replicas }, jobs) {
+  const target = jobs.find((job) => job.shard === id && job.kind === 'move' && isRunning(job))?.to;
+  return replicas.filter((replica) =>
+    (replica.node === target ? works(replica) : replica.state !== 'joining' && replica.state !== 'leaving'));
+}
+
+/** How many more replicas may fail before the shard loses its majority. @param {Shard} shard @param {Job[]} jobs */
+export const spareReplicas = (shard, jobs) =>
+  shard.replicas.filter(works).length - (Math.floor(members(shard, jobs).length / 2) + 1);
 
 /** Such as "Shard 2 has" or "Shards 2 and 5 have". @param {Shard[]} shards */
 export function shardsHave(shards) {

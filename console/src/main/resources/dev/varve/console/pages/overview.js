@@ -6,7 +6,7 @@ import { rates } from '../lib/rates.js';
 import { card, count, decimal, duration, empty, h, member, note, percent, render, size, table } from './keys/frame.js';
 import { health } from './overview/health.js';
 import { pastFailures, recentEvents, recentList } from './overview/recent.js';
-/** @import { Cluster, Findings, Reports, Shard, Top } from '../lib/answers.js' */
+/** @import { Cluster, Findings, Job, Reports, Shard, Top } from '../lib/answers.js' */
 
 export const right = 'monitor';
 
@@ -65,6 +65,8 @@ export function show(view) {
   let found;
   /** @type {Shard[]} */
   let shards = [];
+  /** @type {Job[]} */
+  let jobs = [];
   let waited = true;
   view.root.append(top, flooded, failures, h('div', 'grid charts', charts.map((c) => c.element), recent), bottom);
 
@@ -73,7 +75,7 @@ export function show(view) {
     render(view.tools, past.nodes.size > 1 && view.tabs('node', [['', 'All nodes'], ...[...past.nodes.keys()]
       .map((name) => [name, name])]), view.tabs('period', [['10m', '10 minutes'], ['1d', '1 day']]));
     if (!c || !f) return;
-    const [style, sentence] = health(c, f.findings, shards);
+    const [style, sentence] = health(c, f.findings, shards, jobs);
     const measured = (/** @type {string} */ id) => f.nodes.find((n) => n.node === id);
     const onclick = () => /** @type {HTMLElement} */ (bottom.lastChild).scrollIntoView();
     render(top, h('div', `note head health ${style}`, h('p', { role: 'status' }, sentence),
@@ -119,7 +121,7 @@ export function show(view) {
   }, () => (history().day ? 30000 : 5000));
   const check = view.poll(async () => {
     [cluster, found] = await Promise.all([view.get('v1/cluster'), view.get('v1/admin/findings', { nodes: 'all' })]);
-    if (cluster?.sharded) ({ shards } = await view.get('v1/shards'));
+    if (cluster?.sharded) ({ shards, jobs } = await view.get('v1/shards'));
     describe();
   }, 10000);
   view.poll(async () => {

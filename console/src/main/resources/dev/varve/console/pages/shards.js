@@ -3,9 +3,10 @@ import { h, render } from '../lib/dom.js';
 import { count, percent, plural, size } from '../lib/format.js';
 import { absent } from '../lib/nodes.js';
 import { may, needs } from '../lib/session.js';
+import { isRunning } from '../lib/shards.js';
 import { badge, card, empty, facts } from '../lib/ui.js';
 import { Actions } from './shards/actions.js';
-import { Stalls, isRunning, jobsCard } from './shards/jobs.js';
+import { Stalls, jobsCard } from './shards/jobs.js';
 import { ShardLoad } from './shards/load.js';
 import { mapCard, nodesCard, perSecond } from './shards/map.js';
 import { troubles } from './shards/troubles.js';
@@ -15,9 +16,11 @@ import { troubles } from './shards/troubles.js';
 export const right = 'monitor';
 
 const TROUBLES_MAX = 10;
+const SEVERITIES = { bad: 'error', warn: 'warning', '': 'note' };
 
 /** Returns the tone and the text of the first sentence. @param {Shards} status @param {Trouble[]} found */
-function verdict({ shards }, [first, ...more]) {
+function verdict({ shards }, [first, ...others]) {
+  const more = others.filter(({ tone }) => tone);
   if (first) return [first.tone, [first.message, more.length > 0 && ` And ${plural(more.length, 'more problem')}.`]];
   return ['good', `${shards.length === 1 ? 'The shard has' : 'Each shard has'} a leader, and no replica is lost.`];
 }
@@ -25,7 +28,7 @@ function verdict({ shards }, [first, ...more]) {
 /** @param {Trouble[]} found */
 const troublesCard = (found) => card('Problems', null, h('ul', { class: 'troubles', 'aria-label': 'Problems' },
   found.slice(0, TROUBLES_MAX).map(({ key, tone, message, remedy, buttons }) => h('li', { class: 'finding', key },
-    badge(tone, tone === 'bad' ? 'error' : 'warning'),
+    badge(tone, SEVERITIES[tone]),
     h('div', null, h('p', null, message), remedy && h('p', 'muted', remedy), h('div', 'row', buttons))))),
 found.length > TROUBLES_MAX && h('small', null, `${count(found.length - TROUBLES_MAX)} more are not listed.`));
 
@@ -61,10 +64,12 @@ export function show(view) {
     }
     const found = troubles(actions, stalls);
     const [style, sentence] = verdict(status, found);
+    const answering = status.nodes.filter((node) => node.answers).map((node) => node.id);
     render(view.tools, status.balancer && [
       status.balancer.paused ? badge('warn', 'balancer paused') : badge('good', 'balancer runs'), actions.balancer()]);
     render(top, h('div', `note health ${style}`, h('p', { role: 'status' }, sentence)),
-      found.length > 0 && troublesCard(found), summary(actions), absent(busy.missing));
+      found.length > 0 && troublesCard(found), summary(actions),
+      absent(busy.missing.filter(({ node }) => answering.includes(node))));
     render(map, mapCard(view, actions));
     render(nodes, nodesCard(actions), !may('admin') && needs('admin', 'Changing the shards'));
   }

@@ -36,6 +36,7 @@ final class ShardChecks {
     /** The window of the load that is judged. A longer one would still show a shard that was just split. */
     static final int LOAD_SECONDS = 10;
 
+    // The console has the same rule, in pages/shards/troubles.js.
     private static final double LOAD_SHARE = 0.8;
     private static final double LOAD_NOTE_PER_SECOND = 100;
     private static final double LOAD_WARNING_PER_SECOND = 2000;

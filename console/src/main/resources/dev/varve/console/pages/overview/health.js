@@ -2,7 +2,7 @@
 import { count, listed, plural } from '../../lib/format.js';
 import { tone } from '../../lib/nodes.js';
 import { NO_ROOT_LEADER, leaderless, spareReplicas } from '../../lib/shards.js';
-/** @import { Cluster, Finding, Member, Shard } from '../../lib/answers.js' */
+/** @import { Cluster, Finding, Job, Member, Shard } from '../../lib/answers.js' */
 
 /** @param {Member[]} silent */
 const doNotAnswer = (silent) =>
@@ -31,9 +31,9 @@ function outage({ cluster, leader, sharded }, shards) {
 
 /**
  * Returns the tone and the text.
- * @param {Cluster} status @param {Finding[]} found the worst first @param {Shard[]} shards
+ * @param {Cluster} status @param {Finding[]} found the worst first @param {Shard[]} shards @param {Job[]} jobs
  */
-export function health(status, found, shards = []) {
+export function health(status, found, shards = [], jobs = []) {
   const { cluster, leader, members } = status;
   const sharded = shards.length > 0;
   const silent = members.filter((m) => !m.reachable);
@@ -43,7 +43,7 @@ export function health(status, found, shards = []) {
   const [first] = problems;
   if (outage(status, shards)) return ['bad', (silent.length ? `${doNotAnswer(silent)} ` : '') + outage(status, shards)];
   if (silent.length && first?.severity !== 'error') {
-    const spare = sharded ? Math.min(...shards.map(spareReplicas)) : spareVoters(members);
+    const spare = sharded ? Math.min(...shards.map((shard) => spareReplicas(shard, jobs))) : spareVoters(members);
     return [spare < 0 ? 'bad' : 'warn', `${doNotAnswer(silent)} ${outlook(spare, sharded)}${more(problems.length)}`];
   }
   if (first) return [tone(first), first.message + more(problems.length - 1 + silent.length)];

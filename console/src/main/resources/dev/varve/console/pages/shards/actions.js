@@ -31,6 +31,7 @@ export function targets(shard, from, nodes) {
   const has = (/** @type {ShardNode} */ node) => shard.replicas.some((replica) => replica.node === node.id);
   const zones = nodes.filter((node) => node.zone && has(node) && node.id !== from).map((node) => node.zone);
   return nodes.filter((node) => node.answers && !node.draining && !has(node))
+    .filter((node) => node.replicas < node.replicaLimit && node.roomBytes > shard.sizeBytes)
     .sort((a, b) => +zones.includes(a.zone) - +zones.includes(b.zone) || a.replicas - b.replicas);
 }
 

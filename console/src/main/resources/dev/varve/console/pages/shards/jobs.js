@@ -3,6 +3,7 @@ import { h } from '../../lib/dom.js';
 import { keyBound } from '../../lib/events.js';
 import { dateTime, duration, relative, size } from '../../lib/format.js';
 import { bar } from '../../lib/nodes.js';
+import { isRunning } from '../../lib/shards.js';
 import { badge, card, table } from '../../lib/ui.js';
 /** @import { Job } from '../../lib/answers.js' */
 
@@ -13,9 +14,6 @@ const STEPS = {
   flush: 'Flushing the replicas', write: 'Writing the split', link: 'Starting the new shard',
   members: 'Choosing the replicas', trim: 'Cleaning up', fetch: 'Copying the data', swap: 'Changing the members',
 };
-
-/** @param {Job} job */
-export const isRunning = ({ step }) => step !== 'done' && step !== 'cancelled';
 
 /** @param {Job} job @returns {Child} */
 export function purpose({ kind, shard, at, from, to }) {

@@ -16,12 +16,11 @@ export class ShardLoad {
     this.entries = windows.flatMap((window) => window.shards ?? []).sort((a, b) => requests(b) - requests(a));
     this.total = 0;
     this.spanning = 0;
-    for (const { shards = [], spanning, coveredMillis } of windows) {
+    for (const window of windows) {
+      const { shards = [], spanning, coveredMillis } = window;
       const rate = (/** @type {Load} */ load) => requests(load) * 1000 / Math.max(1, coveredMillis);
-      for (const shard of shards) {
-        this.byShard.set(shard.id, this.of(shard) + rate(shard));
-        this.total += rate(shard);
-      }
+      for (const shard of shards) this.byShard.set(shard.id, this.of(shard) + rate(shard));
+      this.total += rate(window);
       if (spanning) this.spanning += rate(spanning);
     }
     const [key] = rates(windows, 'keys').sort((a, b) => requests(b) - requests(a));
@@ -31,6 +30,11 @@ export class ShardLoad {
   /** @param {{id: number}} shard */
   of(shard) {
     return this.byShard.get(shard.id) ?? 0;
+  }
+
+  /** Whether some key divides the requests of a shard, also if it is hidden. @param {{id: number}} shard */
+  isDivisible(shard) {
+    return this.entries.some((entry) => entry.id === shard.id && entry.middle);
   }
 
   /** The key that halves the requests of a shard; null if it is unknown or hidden. @param {{id: number}} shard */

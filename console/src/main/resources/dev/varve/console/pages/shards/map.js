@@ -3,9 +3,8 @@ import { h } from '../../lib/dom.js';
 import { keyBound } from '../../lib/events.js';
 import { count, decimal, size } from '../../lib/format.js';
 import { bar } from '../../lib/nodes.js';
-import { isLost } from '../../lib/shards.js';
+import { isLost, isRunning } from '../../lib/shards.js';
 import { amount, badge, card, table } from '../../lib/ui.js';
-import { isRunning } from './jobs.js';
 /** @import { Replica, Shard, ShardNode } from '../../lib/answers.js' */
 /** @import { Actions } from './actions.js' */
 
