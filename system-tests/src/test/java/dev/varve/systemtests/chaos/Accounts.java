@@ -5,10 +5,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.varve.client.Change;
 import dev.varve.client.Changes;
 import dev.varve.client.PositionLostException;
+import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
+import dev.varve.client.VarveException;
 import dev.varve.client.Watch;
 import dev.varve.systemtests.chaos.Session.Reply;
 import dev.varve.testkit.history.Outcome.Kind;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -16,8 +19,10 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Queue;
-import java.util.TreeMap;
+import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentNavigableMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.random.RandomGenerator;
 import java.util.regex.Pattern;
@@ -25,16 +30,16 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Transfers between accounts in several shards. Each account also counts the transfers from it. In every read, and
- * after each line of a watch, the balances must add up to 0. A read must count all transfers that were acknowledged
- * before it, and none that was refused. All ranges, batches and watches must agree on the state at each revision.
- * Thread-safe.
+ * Transfers between accounts in several shards. Each account also counts the transfers from it. The balances must add
+ * up to 0 in every read, after each line of a watch, and in each restored moment. A read must count all transfers that
+ * were acknowledged before it, and none that was refused. All ranges, batches, watches and restores must agree on the
+ * state at each revision. Thread-safe.
  */
 final class Accounts {
 
     static final int COUNT = 8;
 
-    private static final String PREFIX = "account/";
+    static final String PREFIX = "account/";
 
     /** The key whose put ends the watches. */
     private static final String END = PREFIX + "end";
@@ -59,11 +64,13 @@ final class Accounts {
     private final AtomicLong refused = new AtomicLong();
     private final AtomicLong spanning = new AtomicLong();
     private final AtomicLong reads = new AtomicLong();
+    private final AtomicLong namedReads = new AtomicLong();
+    private final AtomicLong watchedMoments = new AtomicLong();
     private final AtomicLong lines = new AtomicLong();
     private final AtomicLong positionsLost = new AtomicLong();
-    private final Queue<Seen> seen = new ConcurrentLinkedQueue<>();
+    private final ConcurrentNavigableMap<Long, List<Seen>> seen = new ConcurrentSkipListMap<>();
 
-    /** For each watch that has ended, the state at its start and after each of its lines, by revision. */
+    /** For each watch, the state at its start and after each of its lines, by revision. */
     private final Queue<NavigableMap<Long, long[]>> watches = new ConcurrentLinkedQueue<>();
 
     private long comparisons;
@@ -128,25 +135,34 @@ final class Accounts {
             long[] state = new long[KEYS.size()];
             Arrays.fill(state, UNSEEN);
             IntStream.range(0, keys.size()).forEach(i -> state[keys.get(i)] = results.get(i));
-            seen.add(new Seen("a batch", reply.revision(), state));
+            remember(new Seen("a batch", reply.revision(), state));
         }
         return reply;
     }
 
+    private void remember(Seen answer) {
+        seen.merge(
+                answer.revision,
+                List.of(answer),
+                (known, added) -> Stream.concat(known.stream(), added.stream()).toList());
+    }
+
     private void read(Session session) throws InterruptedException {
         long least = acknowledged.get();
-        switch (session.random().nextInt(5)) {
-            case 0 -> {
+        switch (session.random().nextInt(6)) {
+            case 0, 1 -> {
                 List<String> words =
                         Stream.concat(Stream.of("MGET"), KEYS.stream()).toList();
-                checkValues("MGET", session.redis(List.of(words)), least);
+                Reply reply = session.redis(List.of(words));
+                checkValues("MGET", reply, least);
+                namedReads.addAndGet(reply.isDone() && operator.spans(KEYS) ? 1 : 0);
             }
-            case 1 -> {
+            case 2 -> {
                 List<List<String>> gets =
                         KEYS.stream().map(key -> List.of("GET", key)).toList();
                 checkValues("a transaction", session.transaction(gets), least);
             }
-            case 2 -> {
+            case 3 -> {
                 Reply reply = session.get("/v1/keys?prefix=" + PREFIX + "&consistency=stale");
                 if (reply.isDone()) {
                     check("a stale range", state(reply), 0);
@@ -170,13 +186,16 @@ final class Accounts {
         Reply reply = session.get("/v1/keys?prefix=" + PREFIX + "&reverse=" + reverse);
         if (reply.isDone()) {
             check("a range at " + reply.revision(), state(reply), least);
-            seen.add(new Seen("a range", reply.revision(), state(reply)));
+            remember(new Seen("a range", reply.revision(), state(reply)));
         }
         return reply;
     }
 
     private static long[] state(Reply range) {
-        Map<String, String> entries = StoreClient.entries(range.text());
+        return state(StoreClient.entries(range.text()));
+    }
+
+    private static long[] state(Map<String, String> entries) {
         return KEYS.stream()
                 .mapToLong(key -> Long.parseLong(entries.getOrDefault(key, "0")))
                 .toArray();
@@ -187,14 +206,38 @@ final class Accounts {
     }
 
     private void check(String by, long[] state, long least) {
+        reads.incrementAndGet();
+        check(Check.HISTORIES, by, state, least);
+    }
+
+    private void check(Check check, String by, long[] state, long least) {
         long never = refused.get(); // First, so that each of these has begun.
         long most = begun.get() - never;
-        reads.incrementAndGet();
         if (Arrays.stream(state, 0, COUNT).sum() != 0) {
-            chaos.violation("the balances in " + by + " do not add up to 0: " + Arrays.toString(state));
+            chaos.violation(check, "the balances in " + by + " do not add up to 0: " + Arrays.toString(state));
         } else if (transfers(state) < least || transfers(state) > most) {
-            chaos.violation(by + " counts " + transfers(state) + " transfers, but there were " + least + " to " + most);
+            chaos.violation(
+                    check, by + " counts " + transfers(state) + " transfers, but there were " + least + " to " + most);
         }
+    }
+
+    // ---- Restores ----
+
+    /** Returns the revisions of batches and ranges that are above one revision, and not above another. */
+    Set<Long> revisions(long after, long last) {
+        return seen.subMap(after, false, last, true).keySet();
+    }
+
+    /** @param latest true if the moment must have all acknowledged transfers */
+    void checkRestored(long revision, Map<String, String> values, boolean latest) {
+        long[] state = state(values);
+        Seen restored = new Seen("the restored moment " + revision, revision, state);
+        check(Check.RESTORED_MOMENTS, restored.by, state, latest ? acknowledged.get() : 0);
+        List<NavigableMap<Long, long[]>> covering = watches.stream()
+                .filter(states -> states.firstKey() <= revision && revision <= states.lastKey())
+                .toList();
+        covering.forEach(states -> agrees(Check.RESTORED_MOMENTS, restored, states));
+        watchedMoments.addAndGet(covering.isEmpty() ? 0 : 1);
     }
 
     // ---- Watches ----
@@ -202,7 +245,7 @@ final class Accounts {
     /** Keeps a copy of the accounts until {@link #endWatches}. It starts again from a range after so many lines. */
     void watch(Session session, List<String> urls, int linesMax) throws InterruptedException {
         boolean ended = false;
-        while (!ended && chaos.violations().isEmpty()) {
+        while (!ended) {
             session.wander();
             Reply range = range(session, false);
             ended = range.text().contains(END);
@@ -216,11 +259,14 @@ final class Accounts {
 
     /** Returns whether the watch has seen the end. */
     private boolean follow(String urls, Reply range, int linesMax) {
-        NavigableMap<Long, long[]> states = new TreeMap<>(Map.of(range.revision(), state(range)));
+        NavigableMap<Long, long[]> states = new ConcurrentSkipListMap<>(Map.of(range.revision(), state(range)));
+        watches.add(states);
         String after = range.text().replaceFirst("(?s).*\"revision\":\"([^\"]+)\".*", "$1");
+        boolean started = false;
         try (VarveClient client = VarveClient.connect(urls);
                 Watch watch = client.watch(PREFIX.getBytes(UTF_8), after)) {
-            while (states.size() <= linesMax && chaos.violations().isEmpty()) {
+            started = true;
+            for (int i = 0; i < linesMax; i++) {
                 if (!apply(Objects.requireNonNull(watch.next()), states)) {
                     return true;
                 }
@@ -228,9 +274,18 @@ final class Accounts {
         } catch (PositionLostException compacted) { // The log is short, and a fetched replica has none.
             positionsLost.incrementAndGet();
             chaos.timeline().note(compacted.toString());
-        } finally {
-            watches.add(states);
+        } catch (VarveException e) {
+            // Only a watch that has started waits for the nodes without a limit.
+            boolean allowed = e instanceof RefusedException refusal
+                    ? chaos.http().tellsOfDamage("\"code\":\"" + refusal.code() + '"')
+                    : !started || Thread.currentThread().isInterrupted();
+            if (allowed) {
+                chaos.timeline().note("a watch ends: " + e);
+            } else {
+                chaos.violation(Check.ANSWERS, "a watch fails: " + e);
+            }
         }
+        compare(states);
         return false;
     }
 
@@ -241,7 +296,8 @@ final class Accounts {
         long[] state = before.clone();
         for (Change change : line.changes()) {
             if (!(change instanceof Change.Put put)) {
-                chaos.violation("a watch reports " + change + " at " + revision + ", which nobody has made");
+                chaos.violation(
+                        Check.WATCHES, "a watch reports " + change + " at " + revision + ", which nobody has made");
                 continue;
             }
             String key = new String(put.key(), UTF_8);
@@ -254,8 +310,10 @@ final class Accounts {
         if (revision <= states.lastKey()
                 || Arrays.stream(state, 0, COUNT).sum() != 0
                 || 3 * (transfers(state) - transfers(before)) != line.changes().size()) {
-            chaos.violation("a watch goes from %s at %d to %s at %d"
-                    .formatted(Arrays.toString(before), states.lastKey(), Arrays.toString(state), revision));
+            chaos.violation(
+                    Check.WATCHES,
+                    "a watch goes from %s at %d to %s at %d"
+                            .formatted(Arrays.toString(before), states.lastKey(), Arrays.toString(state), revision));
         }
         states.put(revision, state);
         lines.incrementAndGet();
@@ -263,42 +321,62 @@ final class Accounts {
     }
 
     /** Lets the watches end when they have reported all transfers. */
-    void endWatches(Session session) throws InterruptedException {
+    void endWatches(Session session) throws IOException, InterruptedException {
         List<String> put = List.of("{\"put\":{\"key\":\"" + END + "\",\"value\":\"\"}}");
-        chaos.await(
+        chaos.require(
                 "nobody can write in the end",
                 () -> session.batch(List.of(), put).isDone());
     }
 
-    /** Counts the transfers once more, and compares the watches with all answers. No client may run any more. */
-    void finish(Session session) throws InterruptedException {
-        chaos.await(
-                "nobody can read the accounts in the end",
-                () -> range(session, false).isDone());
-        NavigableMap<Long, List<Seen>> byRevision = new TreeMap<>();
-        seen.forEach(each -> byRevision
-                .computeIfAbsent(each.revision, _ -> new ArrayList<>())
-                .add(each));
-        for (NavigableMap<Long, long[]> states : watches) {
-            byRevision.subMap(states.firstKey(), true, states.lastKey(), true).values().stream()
-                    .flatMap(List::stream)
-                    .filter(each ->
-                            !agrees(each, states.floorEntry(each.revision).getValue()))
-                    .findFirst()
-                    .ifPresent(each -> chaos.violation("%s has %s at %d, but a watch has %s since %d"
-                            .formatted(
-                                    each.by,
-                                    Arrays.toString(each.state).replace(Long.toString(UNSEEN), "?"),
-                                    each.revision,
-                                    Arrays.toString(
-                                            states.floorEntry(each.revision).getValue()),
-                                    states.floorKey(each.revision))));
-        }
+    /** Counts the transfers once more. No client may run any more. */
+    void finish(Session session) throws IOException, InterruptedException {
+        chaos.require("nobody can read the accounts in the end", () -> {
+            Reply reply = range(session, false);
+            if (reply.isDone()) {
+                check(Check.LOST_WRITES, "the last range", state(reply), acknowledged.get());
+            }
+            return reply.isDone();
+        });
     }
 
-    private boolean agrees(Seen answer, long[] state) {
-        comparisons++;
-        return IntStream.range(0, state.length).allMatch(i -> answer.state[i] == UNSEEN || answer.state[i] == state[i]);
+    /** Compares all watches with all answers, also with those that came after a watch had ended. */
+    void compareWatches() {
+        comparisons = watches.stream().mapToLong(this::compare).sum();
+    }
+
+    /** Compares a watch with the answers so far, up to the first that differs. Returns how many agree. */
+    private long compare(NavigableMap<Long, long[]> states) {
+        return seen.subMap(states.firstKey(), true, states.lastKey(), true).values().stream()
+                .flatMap(List::stream)
+                .takeWhile(answer -> agrees(Check.WATCHES, answer, states))
+                .count();
+    }
+
+    private boolean agrees(Check check, Seen answer, NavigableMap<Long, long[]> states) {
+        Map.Entry<Long, long[]> watched = states.floorEntry(answer.revision);
+        long[] state = watched.getValue();
+        if (IntStream.range(0, state.length).allMatch(i -> answer.state[i] == UNSEEN || answer.state[i] == state[i])) {
+            return true;
+        }
+        chaos.violation(
+                check,
+                "%s has %s at %d, but a watch has %s since %d"
+                        .formatted(
+                                answer.by,
+                                Arrays.toString(answer.state).replace(Long.toString(UNSEEN), "?"),
+                                answer.revision,
+                                Arrays.toString(state),
+                                watched.getKey()));
+        return false;
+    }
+
+    /** Returns how many {@code MGET}s have spanned shards. */
+    long namedReads() {
+        return namedReads.get();
+    }
+
+    long watchedMoments() {
+        return watchedMoments.get();
     }
 
     long spanningTransfers() {
@@ -310,12 +388,13 @@ final class Accounts {
     }
 
     String summary() {
-        return ("%,d transfers acknowledged, %,d of them across shards; the sum was checked in %,d reads and %,d lines"
-                        + " of %,d watches (%d compacted), and those against %,d answers")
+        return ("%,d transfers acknowledged, %,d of them across shards; the sum was checked in %,d reads (%,d of them"
+                        + " MGET across shards) and %,d lines of %,d watches (%d compacted), and those against %,d answers")
                 .formatted(
                         acknowledged.get(),
                         spanning.get(),
                         reads.get(),
+                        namedReads.get(),
                         lines.get(),
                         watches.size(),
                         positionsLost.get(),

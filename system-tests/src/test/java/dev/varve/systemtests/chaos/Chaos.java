@@ -16,19 +16,22 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.NoSuchElementException;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,7 +51,13 @@ final class Chaos {
     /** Generous: the machine may be busy with other things. */
     private static final long RECOVERY_NANOS_MAX = TimeUnit.SECONDS.toNanos(Long.getLong("varve.chaos.patience", 300));
 
-    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+    /** After a wait in vain, the next few ones are short. Any further one makes a single attempt. */
+    private static final long SHORT_WAIT_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+    private static final int SHORT_WAITS = 4;
+    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+    private static final Duration PROGRESS = Duration.ofMinutes(1);
+    private static final Pattern LAGS = Pattern.compile("\"reachable\":false|\"lag\":[1-9]");
 
     private final Plan plan;
     private final Path directory;
@@ -57,7 +66,8 @@ final class Chaos {
     private final Timeline timeline;
     private final Keyspace keyspace;
     private final StoreClient http;
-    private final ConcurrentLinkedQueue<String> violations = new ConcurrentLinkedQueue<>();
+    private final Verdicts verdicts;
+    private final AtomicInteger waitsInVain = new AtomicInteger();
     private final Map<String, Integer> redisPorts = new HashMap<>();
     private volatile boolean stopped;
 
@@ -70,7 +80,7 @@ final class Chaos {
      * @param length how long faults go on, if nothing is found
      * @param faults the kinds of faults that may happen; empty for all
      * @param seed from which everything follows that is drawn
-     * @param shards true to enable, split and move shards meanwhile. That takes four nodes or more
+     * @param shards true to enable, split, move, balance and archive shards meanwhile. That takes five nodes
      */
     record Plan(
             List<String> names,
@@ -84,7 +94,13 @@ final class Chaos {
     /** Something that comes true by itself. */
     @FunctionalInterface
     interface Hope {
-        boolean fulfilled() throws InterruptedException;
+        boolean fulfilled() throws IOException, InterruptedException;
+    }
+
+    /** A part of a run. */
+    @FunctionalInterface
+    interface Step {
+        void run() throws IOException, InterruptedException;
     }
 
     /**
@@ -100,6 +116,11 @@ final class Chaos {
         this.timeline = new Timeline(directory.resolve("events.log"));
         this.random = new SplittableRandom(plan.seed());
         this.keyspace = new Keyspace(plan.components(), plan.shards());
+        this.verdicts = new Verdicts(
+                Stream.of(Check.values())
+                        .filter(check -> plan.shards() || !check.needsShards())
+                        .toList(),
+                this::say);
     }
 
     Recorder recorder() {
@@ -127,17 +148,45 @@ final class Chaos {
         return stopped;
     }
 
-    /** Something was seen that must not be. */
-    void violation(String words) {
-        violations.add("at second %.1f: %s".formatted(recorder.nanos() / 1e9, words));
-        timeline.note("VIOLATION " + words);
+    /** Returns whether no further fault is to begin: data are harmed, the cluster is stuck, or the user asks. */
+    boolean isOver() {
+        return verdicts.endFaults() || waitsInVain.get() > 0 || Files.exists(directory.resolve("stop"));
     }
 
-    /** False if it takes too long; there is no waiting any more once something was found. */
-    boolean await(Hope hope) throws InterruptedException {
-        long end = recorder.nanos() + RECOVERY_NANOS_MAX;
-        while (!hope.fulfilled() && violations.isEmpty()) {
+    /** Prints a line at once, and adds it to the log of the run. */
+    void say(String words) {
+        long seconds = TimeUnit.NANOSECONDS.toSeconds(recorder.nanos());
+        System.out.printf(Locale.ROOT, "chaos %d:%02d %s%n", seconds / 60, seconds % 60, words);
+        timeline.note(words);
+    }
+
+    /** Something was seen that must not be. */
+    void violation(Check check, String words) {
+        verdicts.violated(check, words);
+    }
+
+    /** A part of a check cannot be made. That fails the run too. */
+    void undecided(Check check, String words) {
+        verdicts.undecided(check, words);
+    }
+
+    /** Runs a step. Its failure leaves one check undecided, and the run goes on. */
+    void attempt(Check check, Step step) {
+        try {
+            step.run();
+        } catch (IOException | InterruptedException | RuntimeException | AssertionError e) {
+            undecided(check, e + " at " + Stream.of(e.getStackTrace()).limit(6).toList());
+        }
+    }
+
+    /** Returns false, and notes a violation of liveness in the given words, if it takes too long. */
+    boolean await(String failure, Hope hope) throws IOException, InterruptedException {
+        int inVain = waitsInVain.get();
+        long end = recorder.nanos() + (inVain == 0 ? RECOVERY_NANOS_MAX : inVain > SHORT_WAITS ? 0 : SHORT_WAIT_NANOS);
+        while (!hope.fulfilled()) {
             if (recorder.nanos() > end) {
+                waitsInVain.incrementAndGet();
+                violation(Check.LIVENESS, failure);
                 return false;
             }
             LockSupport.parkNanos(POLL_NANOS);
@@ -145,15 +194,68 @@ final class Chaos {
         return true;
     }
 
-    /** The same, with the words of the violation if it takes too long. */
-    void await(String failure, Hope hope) throws InterruptedException {
-        if (!await(hope)) {
-            violation(failure);
+    /** Like {@link #await}, for something without which a {@linkplain #attempt step} cannot go on. */
+    void require(String failure, Hope hope) throws IOException, InterruptedException {
+        if (!await(failure, hope)) {
+            throw new IOException(failure);
         }
     }
 
-    List<String> violations() {
-        return List.copyOf(violations);
+    /** Like {@link #await}, while all nodes should run. One that has ended is a violation, and is started again. */
+    boolean awaitInPeace(ClusterProcesses cluster, String failure, Hope hope) throws IOException, InterruptedException {
+        return await(failure, () -> {
+            for (String node : cluster.names()) {
+                if (!cluster.node(node).isAlive()) {
+                    violation(Check.LIVENESS, node + " has ended although nothing is done to it");
+                    cluster.node(node).launch();
+                }
+            }
+            return hope.fulfilled();
+        });
+    }
+
+    /** Returns whether all nodes become ready. */
+    boolean awaitReady(ClusterProcesses cluster) throws IOException, InterruptedException {
+        return awaitPages(cluster, "/readyz", " is not ready", _ -> true);
+    }
+
+    /** Returns whether each node sees all others catch up. With shards, the balancer may leave one without a vote. */
+    boolean awaitCaughtUp(ClusterProcesses cluster) throws IOException, InterruptedException {
+        if (plan.shards()) {
+            return awaitPages(
+                    cluster,
+                    "/v1/cluster",
+                    " sees a node lag",
+                    page -> !LAGS.matcher(page).find());
+        }
+        try {
+            cluster.awaitCaughtUp();
+            return true;
+        } catch (AssertionError | VarveException e) {
+            waitsInVain.incrementAndGet();
+            violation(Check.LIVENESS, "a node does not catch up although nothing is done to it: " + e.getMessage());
+            return false;
+        }
+    }
+
+    /** Returns whether a page of each node, one after the other, comes to pass a test. */
+    boolean awaitPages(ClusterProcesses cluster, String path, String failure, Predicate<String> test)
+            throws IOException, InterruptedException {
+        for (String node : cluster.names()) {
+            Hope passes = () -> {
+                String page = http.page(cluster.node(node).url(), path);
+                return page != null && test.test(page);
+            };
+            if (!awaitInPeace(cluster, node + failure + " although nothing is done to it", passes)) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Returns the first violations of each check, and what was left undecided. */
+    List<String> findings() {
+        return verdicts.findings();
     }
 
     Path history() {
@@ -178,16 +280,16 @@ final class Chaos {
                         new ClusterProcesses(directory, names, ARGUMENTS, network, (name, _, arguments) -> {
                             List<String> command = command(name, arguments);
                             return name.equals(nodeOfClock) ? MachineFaults.withClock(clock, command) : command;
-                        })) {
-            cluster.start();
+                        });
+                ShardChaos shards = plan.shards()
+                        ? new ShardChaos(this, cluster, redisPorts, directory, plan.length(), random.split())
+                        : null) {
             Map<String, Fault> ofProcesses = new ProcessFaults(cluster).all();
             ofProcesses.putAll(
                     new MachineFaults(cluster, directory, tools, disk, nodeOfDisk, clock, nodeOfClock).all());
             ofProcesses.putAll(new MemberFaults(cluster, directory).all());
             Map<String, Fault> ofNetwork = new NetworkFaults(network, names).all();
-            ShardChaos shards = null;
-            if (plan.shards()) {
-                shards = new ShardChaos(this, cluster, redisPorts, plan.length(), random.split());
+            if (shards != null) {
                 shards.adapt(ofProcesses);
             }
             restrict(ofProcesses, ofNetwork);
@@ -251,6 +353,11 @@ final class Chaos {
         Judge judge = new Judge(this, direct, file);
         Leaders leaders = new Leaders(this, cluster);
         Nemesis nemesis = new Nemesis(this, cluster, leaders, shards, ofProcesses, ofNetwork, random.split());
+        Thread progress = Thread.ofPlatform().daemon().start(() -> showProgress(nemesis, shards));
+        for (String node : cluster.names()) {
+            cluster.node(node).launch();
+        }
+        awaitReady(cluster);
         List<Thread> threads = new ArrayList<>();
         threads.add(Thread.startVirtualThread(leaders));
         threads.add(Thread.ofPlatform().name("judge").start(judge));
@@ -261,32 +368,62 @@ final class Chaos {
                     Thread.startVirtualThread(new ChaosClient(i, this, i % 3 == 0 ? fronts : direct, random.split())));
         }
         if (shards != null) {
-            threads.addAll(shards.start(spanning));
+            attempt(Check.HARNESS, () -> shards.start(spanning, threads));
         }
+        say("the faults begin");
         nemesis.run(plan.length().toNanos());
         stopped = true;
+        say("the faults have ended, and the last checks begin");
         for (Thread thread : threads) {
             thread.join();
         }
-        keyspace.retireAll();
-        judge.judge(0);
+        List<String> lines = finish(cluster, judge, shards);
+        if (http.damagesTold() > 0 && !nemesis.counts().containsKey(MachineFaults.FLIP)) {
+            violation(Check.ANSWERS, "clients were told of damage, and there was none");
+        }
+        progress.interrupt();
+        String summary = summary(nemesis, network, lines);
+        Files.writeString(directory.resolve("timeline.html"), TimelinePage.of(timeline, summary));
+        return summary;
+    }
+
+    private void showProgress(Nemesis nemesis, @Nullable ShardChaos shards) {
+        try {
+            while (true) {
+                Thread.sleep(PROGRESS);
+                say("%s%d faults, calls %s, %s%d findings"
+                        .formatted(
+                                stopped ? "last checks; " : "",
+                                nemesis.total(),
+                                timeline.outcomes(),
+                                shards == null ? "" : shards.progress() + ", ",
+                                findings().size()));
+            }
+        } catch (InterruptedException ended) {
+            // The run has ended.
+        }
+    }
+
+    /** Makes each of the last checks, whatever came of the others. Returns lines for the summary. */
+    private List<String> finish(ClusterProcesses cluster, Judge judge, @Nullable ShardChaos shards) {
+        attempt(Check.HISTORIES, () -> {
+            keyspace.retireAll();
+            judge.judge(0);
+        });
         if (shards == null) {
-            recorder.reversals().forEach(this::violation);
+            recorder.reversals().forEach(reversal -> violation(Check.HISTORIES, reversal));
         } else {
             shards.finish();
         }
-        if (http.damagesTold() > 0 && !nemesis.counts().containsKey(MachineFaults.FLIP)) {
-            violation("clients were told of damage, and there was none");
+        Map<String, String> contents = new TreeMap<>();
+        attempt(Check.LOST_WRITES, () -> contents.putAll(compareNodes(cluster, judge)));
+        List<String> lines = new ArrayList<>(List.of(judge.summary()));
+        attempt(Check.HARNESS, () -> lines.add(background(cluster)));
+        if (shards != null) {
+            shards.finishArchive(contents);
+            attempt(Check.HARNESS, () -> lines.add(shards.summary()));
         }
-        try {
-            compareNodes(cluster, judge);
-        } catch (AssertionError | VarveException e) {
-            violation("the nodes cannot be compared in the end: " + e.getMessage());
-        }
-        String background = (shards == null ? "" : shards.summary() + "\n") + background(cluster);
-        String summary = summary(nemesis, judge, network, background);
-        Files.writeString(directory.resolve("timeline.html"), TimelinePage.of(timeline, summary));
-        return summary;
+        return lines;
     }
 
     /** What the nodes did besides, each since it was started last. */
@@ -310,31 +447,41 @@ final class Chaos {
         }
     }
 
-    /** All nodes must hold the same in the end, and what had settled. */
-    private void compareNodes(ClusterProcesses cluster, Judge judge) throws IOException, InterruptedException {
-        cluster.awaitCaughtUp();
-        Set<Map<String, String>> distinct = new HashSet<>();
+    /** All nodes must hold the same in the end, and what had settled. Returns the lasting values of the first. */
+    private Map<String, String> compareNodes(ClusterProcesses cluster, Judge judge)
+            throws IOException, InterruptedException {
+        if (!awaitCaughtUp(cluster)) {
+            throw new IOException("the nodes cannot be compared, since one lags");
+        }
+        Map<String, String> first = null;
         for (String node : cluster.names()) {
-            String body = cluster.get(node, "/range?start=%00&end=%FF&consistency=stale")
-                    .body();
-            Map<String, String> found = new TreeMap<>();
-            StoreClient.entries(body).forEach((key, value) -> {
-                String name = Payload.name(value);
-                if (Payload.lifetimeMillis(name) == 0) { // Others may end between two of these reads.
-                    found.put(key, name);
-                }
-            });
+            Map<String, String> found = contents(cluster, node);
             judge.compare(node, found);
-            distinct.add(found);
+            first = first == null ? found : first;
+            if (!found.equals(first)) {
+                violation(Check.LOST_WRITES, node + " and the first node differ in " + Judge.differences(found, first));
+            }
         }
-        if (distinct.size() > 1) {
-            violation("the nodes hold " + distinct.size() + " different contents in the end");
-        }
+        return Objects.requireNonNull(first);
     }
 
-    private String summary(Nemesis nemesis, Judge judge, FaultNetwork network, String background) {
-        int faults =
-                nemesis.counts().values().stream().mapToInt(Integer::intValue).sum();
+    /** With shards, an election can fail this read. */
+    private Map<String, String> contents(ClusterProcesses cluster, String node)
+            throws IOException, InterruptedException {
+        List<String> bodies = new ArrayList<>();
+        require(node + " cannot read all keys in the end", () -> {
+            StoreClient.Response response = http.exchange(
+                    cluster.node(node).url(),
+                    "GET",
+                    "/range?start=%00&end=%FF&consistency=stale&timeout=30s",
+                    null,
+                    null);
+            return response.status() == 200 && bodies.add(response.body());
+        });
+        return Judge.lasting(StoreClient.entries(bodies.getFirst()));
+    }
+
+    private String summary(Nemesis nemesis, FaultNetwork network, List<String> lines) {
         String gaps = timeline.longestGaps().entrySet().stream()
                 .map(each -> String.format(Locale.ROOT, "%s %.1f", each.getKey(), each.getValue()))
                 .collect(Collectors.joining(", "));
@@ -342,11 +489,12 @@ final class Chaos {
                 .mapToDouble(Timeline.Bar::seconds)
                 .max()
                 .orElse(0);
-        List<String> found = violations();
         return String.join(
                 "\n",
-                "chaos: %d s, seed %d: %s".formatted(plan.length().toSeconds(), plan.seed(), timeline.outcomes()),
-                "%d faults of %d kinds: %s".formatted(faults, nemesis.counts().size(), nemesis.counts()),
+                "chaos: %d of %d s, seed %d: %s"
+                        .formatted(nemesis.seconds(), plan.length().toSeconds(), plan.seed(), timeline.outcomes()),
+                "%d faults of %d kinds: %s"
+                        .formatted(nemesis.total(), nemesis.counts().size(), nemesis.counts()),
                 "%d messages between nodes sent twice; %s; %d answers that told of damage"
                         .formatted(network.repeated(), timeline.repetitions(), http.damagesTold()),
                 String.format(
@@ -354,10 +502,7 @@ final class Chaos {
                         "longest time without an acknowledged write: %.1f s; around a fault of a kind, in s (0: below 0.4): %s",
                         longest,
                         gaps),
-                judge.summary(),
-                background,
-                found.isEmpty()
-                        ? "verdict: linearizable, nothing lost, all nodes hold the same"
-                        : "verdict: " + found.size() + " violations\n" + String.join("\n", found));
+                String.join("\n", lines),
+                verdicts.toString());
     }
 }

@@ -62,7 +62,7 @@ final class ChaosClient implements Runnable {
                 repeat(repetitions.remove());
             }
         } catch (RuntimeException | InterruptedException e) {
-            chaos.violation("client " + number + " failed: " + e);
+            chaos.violation(Check.HARNESS, "client " + number + " failed: " + e);
         }
     }
 
@@ -85,7 +85,7 @@ final class ChaosClient implements Runnable {
         }
         if (component.shape() == Shape.GROUP && operation.kind() == Operation.Kind.RANGE) {
             if (answer.outcome().found().stream().distinct().count() > 1) {
-                chaos.violation("a torn batch: " + call);
+                chaos.violation(Check.HISTORIES, "a torn batch: " + call);
             }
         }
         long lifetime = Payload.lifetimeMillis(operation.value());
@@ -158,7 +158,7 @@ final class ChaosClient implements Runnable {
         String consistency = random.nextInt(5) == 0 ? "lease" : "linearizable";
         StoreClient.Answer answer = chaos.http().send(urls.get(node), operation, key, consistency);
         if (answer.trouble() != null) {
-            chaos.violation("an answer that should not be: " + answer.trouble());
+            chaos.violation(Check.ANSWERS, "an answer that should not be: " + answer.trouble());
         }
         return answer;
     }
@@ -170,8 +170,10 @@ final class ChaosClient implements Runnable {
         if (answered
                 && !(again.outcome().equals(repetition.answer().outcome())
                         && again.revision() == repetition.answer().revision())) {
-            chaos.violation("a repetition of " + repetition.operation() + " was answered with " + again
-                    + ", and first with " + repetition.answer());
+            chaos.violation(
+                    Check.HISTORIES,
+                    "a repetition of " + repetition.operation() + " was answered with " + again + ", and first with "
+                            + repetition.answer());
         }
         chaos.timeline().repeated(answered);
         repetition.component().release(null);

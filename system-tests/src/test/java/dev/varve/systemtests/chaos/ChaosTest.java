@@ -33,11 +33,16 @@ import org.junit.jupiter.params.provider.EnumSource;
  * history fails. Revisions never go back, repeated requests get the same answer and change nothing, no answer has
  * damaged data, and damage is repaired within five minutes. In the end all nodes are ready and hold the same data.
  *
- * <p>With {@code -Dvarve.chaos.shards=true} there are five nodes, and an operator enables, splits and moves shards
- * meanwhile. The boundaries lie inside the groups of keys, and revisions must be in order only for each key. Further
- * clients span shards with {@link WriterLists}, which must be serializable, and with {@link Accounts}, which must keep
- * their sum. In the end every job has ended, no prepared row stays, and the replicas of each shard are equal. A run
- * goes on until it has split, moved and spanned shards, and fails if it never does.
+ * <p>With {@code -Dvarve.chaos.shards=true} there are five nodes. An operator enables, splits and moves shards and
+ * drains nodes, while the balancer runs with waits of seconds. The boundaries lie inside the groups of keys, and
+ * revisions must be in order only for each key. Further clients span shards with {@link WriterLists}, which must be
+ * serializable, and with {@link Accounts}, which must keep their sum, also in {@link Restores}. In the end every job
+ * has ended, no prepared row stays, and the replicas of each shard are equal. A run goes on until it has split, moved,
+ * drained and spanned shards, and fails if it never does.
+ *
+ * <p>A run prints its progress each minute, each finding at once, and in the end a verdict on each {@link Check}. The
+ * faults end early if data are harmed, if the cluster does not recover, or if the run's directory gets a file
+ * {@code stop}.
  *
  * <p>Maven's profile {@code chaos} takes {@code -Dminutes} (10), {@code -Dseed}, {@code -Dnodes} (3), {@code -Dclients}
  * (32), {@code -Dshards} and {@code -Dfaults}, such as {@code kill,kill-all,pause}; a wrong name prints all kinds.
@@ -83,7 +88,7 @@ class ChaosTest {
         Chaos chaos = new Chaos(new StoreClient(), plan, directory);
         System.out.println(chaos.run());
         System.out.println("timeline: " + directory.resolve("timeline.html"));
-        assertThat(chaos.violations())
+        assertThat(chaos.findings())
                 .as(
                         "The history, the logs and the data are in %s. Repeat the run with -Dvarve.seed=%d; judge the history again with%n"
                                 + "  mvn -B -ntp -pl system-tests -am test -Dsurefire.failIfNoSpecifiedTests=false -Dtest=ChaosTest"
@@ -93,6 +98,7 @@ class ChaosTest {
         for (String node : names) {
             MemberFaults.empty(MemberFaults.data(directory, node));
         }
+        MemberFaults.empty(directory.resolve("backup/repository"));
     }
 
     @ParameterizedTest
@@ -107,6 +113,6 @@ class ChaosTest {
                 new Chaos.Plan(ClusterProcesses.NAMES, CLIENTS, 3, Duration.ofSeconds(90), Set.of(), 1, false),
                 directory);
         System.out.println(bug + " planted: " + chaos.run());
-        assertThat(chaos.violations()).isNotEmpty();
+        assertThat(chaos.findings()).isNotEmpty();
     }
 }

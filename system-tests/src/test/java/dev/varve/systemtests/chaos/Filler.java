@@ -15,6 +15,10 @@ final class Filler implements Runnable {
 
     private static final int KEYS = 100;
     private static final long THINKING_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
+    /** With shards, all its values are archived, and restores replay them. */
+    private static final int SLOWER_WITH_SHARDS = 5;
+
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
     private final Chaos chaos;
@@ -29,16 +33,17 @@ final class Filler implements Runnable {
 
     @Override
     public void run() {
+        long thinking = THINKING_NANOS * (chaos.hasShards() ? SLOWER_WITH_SHARDS : 1);
         try {
             for (long i = 0; !chaos.stopped(); i++) {
                 Operation put = Operation.put("filling/" + random.nextInt(KEYS), Payload.LONG + i);
                 StoreClient.Answer answer =
                         chaos.http().send(urls.get(random.nextInt(urls.size())), put, null, "linearizable");
                 boolean served = answer.outcome().kind() == Outcome.Kind.DONE;
-                LockSupport.parkNanos(served ? THINKING_NANOS : PAUSE_NANOS);
+                LockSupport.parkNanos(served ? thinking : PAUSE_NANOS);
             }
         } catch (InterruptedException | RuntimeException e) {
-            chaos.violation("the filler failed: " + e);
+            chaos.violation(Check.HARNESS, "the filler failed: " + e);
         }
     }
 }

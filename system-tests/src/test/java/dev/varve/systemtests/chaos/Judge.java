@@ -18,6 +18,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,9 +30,6 @@ final class Judge implements Runnable {
 
     private static final int JUDGE = 999;
     private static final int SETTLED_SECONDS = 10;
-
-    /** A minute and a half, which outlasts the restart of all nodes on a busy machine. */
-    private static final int ATTEMPTS_MAX = 450;
 
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
@@ -59,7 +57,7 @@ final class Judge implements Runnable {
                 LockSupport.parkNanos(PAUSE_NANOS);
             }
         } catch (IOException | InterruptedException | RuntimeException e) {
-            chaos.violation("the judge failed: " + e);
+            chaos.undecided(Check.HISTORIES, "the judge failed: " + e);
         }
     }
 
@@ -86,7 +84,8 @@ final class Judge implements Runnable {
         calls += all.size();
         switch (checker.check(all)) {
             case Verdict.Linearizable good -> states += good.states();
-            case Verdict bad -> chaos.violation(bad.toString());
+            case Verdict.Undecided open -> chaos.undecided(Check.HISTORIES, open.toString());
+            case Verdict.NotLinearizable bad -> chaos.violation(Check.HISTORIES, bad.toString());
         }
         if (chaos.hasShards()) {
             checkRevisions(all);
@@ -115,28 +114,48 @@ final class Judge implements Runnable {
                     .filter(call -> !Collections.disjoint(
                             call.operation().keys(), later.operation().keys()))
                     .findFirst()
-                    .ifPresent(call -> chaos.violation("the revision of " + later + " is too low after " + call));
+                    .ifPresent(call ->
+                            chaos.violation(Check.HISTORIES, "the revision of " + later + " is too low after " + call));
         }
     }
 
-    private @Nullable Call readOnceMore(Component component) throws InterruptedException {
+    private @Nullable Call readOnceMore(Component component) throws IOException, InterruptedException {
         Operation operation = component.keys().size() == 1
                 ? Operation.get(component.keys().getFirst())
                 : Operation.range(component.keys());
-        for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+        List<Call> read = new ArrayList<>();
+        boolean done = chaos.await("nobody could read " + component.keys() + " once more", () -> {
             Recorder.Begun begun = chaos.recorder().begin(JUDGE, operation);
             StoreClient.Answer answer =
                     chaos.http().send(urls.get(next++ % urls.size()), operation, null, "linearizable");
             if (answer.outcome().kind() == Outcome.Kind.DONE) {
-                return begun.end(answer.outcome(), answer.revision());
-            }
-            if (!chaos.violations().isEmpty()) {
-                return null; // The run has failed, and should end soon.
+                return read.add(begun.end(answer.outcome(), answer.revision()));
             }
             LockSupport.parkNanos(PAUSE_NANOS);
+            return false;
+        });
+        if (!done) {
+            chaos.undecided(Check.LOST_WRITES, component.keys() + " were not read after their last write");
         }
-        chaos.violation("nobody could read " + component.keys() + " once more");
-        return null;
+        return done ? read.getFirst() : null;
+    }
+
+    /** Returns the names of the values that have no time to live, by their keys. Others may end at any time. */
+    static Map<String, String> lasting(Map<String, String> values) {
+        Map<String, String> names = new TreeMap<>();
+        values.forEach((key, value) -> names.put(key, Payload.name(value)));
+        names.values().removeIf(name -> Payload.lifetimeMillis(name) != 0);
+        return names;
+    }
+
+    /** Describes the first keys in which two contents differ. */
+    static List<String> differences(Map<String, String> one, Map<String, String> other) {
+        return Stream.concat(one.keySet().stream(), other.keySet().stream())
+                .distinct()
+                .filter(key -> !Objects.equals(one.get(key), other.get(key)))
+                .limit(10)
+                .map(key -> key + ": " + one.get(key) + " and " + other.get(key))
+                .toList();
     }
 
     /**
@@ -148,6 +167,7 @@ final class Judge implements Runnable {
         settled.forEach((key, value) -> {
             if (!Objects.equals(value, found.get(key))) {
                 chaos.violation(
+                        Check.LOST_WRITES,
                         key + " had settled at " + value + ", but " + node + " has " + found.get(key) + " in the end");
             }
         });

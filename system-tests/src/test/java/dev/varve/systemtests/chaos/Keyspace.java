@@ -1,6 +1,7 @@
 package dev.varve.systemtests.chaos;
 
 import dev.varve.testkit.history.Call;
+import dev.varve.testkit.history.Outcome;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -17,6 +18,9 @@ final class Keyspace {
 
     /** So many calls of one component a checker orders in no time. */
     private static final int CALLS_MAX = 220;
+
+    /** Each write with an unknown outcome can double the checker's search. A slow machine has many of them. */
+    private static final int UNKNOWN_WRITES_MAX = 5;
 
     private static final int GROUP = 4;
 
@@ -53,6 +57,7 @@ final class Keyspace {
         private final List<Call> calls = new ArrayList<>();
         private int begun;
         private int inFlight;
+        private int unknownWrites;
         private long lastEndNanos;
 
         Component(int number, Shape shape, boolean nests) {
@@ -83,6 +88,10 @@ final class Keyspace {
             if (call != null) {
                 calls.add(call);
                 lastEndNanos = Math.max(lastEndNanos, call.endNanos());
+                if (call.outcome().kind() == Outcome.Kind.UNKNOWN
+                        && !call.operation().kind().reads()) {
+                    unknownWrites++;
+                }
             }
         }
 
@@ -94,7 +103,7 @@ final class Keyspace {
         private synchronized boolean begin() {
             begun++;
             inFlight++;
-            return begun >= CALLS_MAX;
+            return begun >= CALLS_MAX || unknownWrites >= UNKNOWN_WRITES_MAX;
         }
 
         /** True if nothing goes on in it, and has not for a while. */

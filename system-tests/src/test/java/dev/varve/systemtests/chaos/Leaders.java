@@ -10,6 +10,7 @@ import java.util.regex.Pattern;
 final class Leaders implements Runnable {
 
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+    private static final long PAUSE_WITH_SHARDS_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final Pattern PAGE =
             Pattern.compile("\"node\":\"([^\"]+)\",\"leader\":\"([^\"]+)\",\"term\":(\\d+)");
 
@@ -40,10 +41,10 @@ final class Leaders implements Runnable {
                         note(matcher.group(2), Long.parseLong(matcher.group(3)));
                     }
                 }
-                LockSupport.parkNanos(PAUSE_NANOS);
+                LockSupport.parkNanos(chaos.hasShards() ? PAUSE_WITH_SHARDS_NANOS : PAUSE_NANOS);
             }
         } catch (InterruptedException | RuntimeException e) {
-            chaos.violation("nobody looks for leaders any more: " + e);
+            chaos.violation(Check.HARNESS, "nobody looks for leaders any more: " + e);
         }
     }
 

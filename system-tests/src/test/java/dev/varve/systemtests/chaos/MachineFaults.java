@@ -1,7 +1,9 @@
 package dev.varve.systemtests.chaos;
 
+import dev.varve.storage.format.FileKind;
 import dev.varve.systemtests.BitRot;
 import dev.varve.systemtests.ClusterProcesses;
+import dev.varve.systemtests.Program;
 import dev.varve.systemtests.ServerProcess;
 import dev.varve.testkit.MissingTool;
 import java.io.IOException;
@@ -111,11 +113,18 @@ final class MachineFaults {
         if (Files.isDirectory(data.resolve("shards"))) {
             try (Stream<Path> shards = Files.list(data.resolve("shards"))) {
                 shards.filter(shard -> String.valueOf(shard.getFileName()).matches("\\d+"))
+                        .filter(MachineFaults::hasManifest)
                         .sorted()
                         .forEach(stores::add);
             }
         }
         return stores.get(random.nextInt(stores.size()));
+    }
+
+    /** A replica that is being fetched or deleted may have no files. */
+    private static boolean hasManifest(Path store) {
+        String[] names = store.toFile().list();
+        return names != null && Stream.of(names).anyMatch(name -> name.endsWith("." + FileKind.MANIFEST.suffix()));
     }
 
     private String slowDisk(String target, long hold, RandomGenerator random) throws IOException, InterruptedException {
@@ -133,7 +142,7 @@ final class MachineFaults {
                 "inject=fdatasync:delay_enter=" + TimeUnit.MILLISECONDS.toMicros(millis));
         LockSupport.parkNanos(hold);
         strace.destroy();
-        strace.waitFor();
+        var _ = Program.exitCode(strace);
         return millis + " ms a sync";
     }
 

@@ -1,7 +1,7 @@
 package dev.varve.systemtests.chaos;
 
-import dev.varve.client.VarveException;
 import dev.varve.systemtests.ClusterProcesses;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -38,6 +38,7 @@ final class Nemesis {
     private final Map<String, Integer> counts = new TreeMap<>();
     private final List<String> order = new ArrayList<>();
     private int rounds;
+    private long lastedNanos;
 
     Nemesis(
             Chaos chaos,
@@ -56,21 +57,22 @@ final class Nemesis {
         this.random = random;
     }
 
-    /** Goes on until the time is over, or something was found. */
-    void run(long nanos) throws InterruptedException {
-        long end = chaos.recorder().nanos() + nanos;
-        while (chaos.recorder().nanos() < end + overtimeNanos()
-                && chaos.violations().isEmpty()) {
+    /** Goes on until the time is over, or the run {@linkplain Chaos#isOver is}. */
+    void run(long nanos) {
+        long begin = chaos.recorder().nanos();
+        long end = begin + nanos;
+        while (chaos.recorder().nanos() < end + overtimeNanos() && !chaos.isOver()) {
             LockSupport.parkNanos(random.nextLong(PEACE_NANOS_MAX));
-            round();
+            chaos.attempt(Check.HARNESS, this::round);
         }
+        lastedNanos = chaos.recorder().nanos() - begin;
     }
 
     private long overtimeNanos() {
         return shards != null && shards.lack() != null ? OVERTIME_NANOS : 0;
     }
 
-    private void round() throws InterruptedException {
+    private void round() throws IOException, InterruptedException {
         int kind = random.nextInt(5);
         boolean both = !ofProcesses.isEmpty() && !ofNetwork.isEmpty();
         Thread second = null;
@@ -82,10 +84,11 @@ final class Nemesis {
         if (second != null) {
             second.join();
         }
-        awaitReady();
-        awaitWrites();
-        if (++rounds % ROUNDS_BETWEEN_COMPARISONS == 0) {
-            awaitEqual();
+        if (chaos.awaitReady(cluster) && awaitWrites() && ++rounds % ROUNDS_BETWEEN_COMPARISONS == 0) {
+            if (shards != null) {
+                shards.awaitWhole();
+            }
+            chaos.awaitCaughtUp(cluster);
         }
     }
 
@@ -114,7 +117,9 @@ final class Nemesis {
         try {
             said = strike.fault().strike(strike.target(), strike.holdNanos(), strike.random());
         } catch (Exception | AssertionError e) {
-            chaos.violation(strike.kind() + " of " + strike.target() + " failed: " + e);
+            // The faults throw this if a node does not stop cleanly, or does not repair its damage.
+            Check check = e instanceof IllegalStateException ? Check.LIVENESS : Check.HARNESS;
+            chaos.violation(check, strike.kind() + " of " + strike.target() + " failed: " + e);
         }
         chaos.timeline()
                 .fault(
@@ -127,34 +132,22 @@ final class Nemesis {
         }
     }
 
-    private void awaitReady() throws InterruptedException {
-        for (String node : cluster.names()) {
-            if (!chaos.await(() -> chaos.http().page(cluster.node(node).url(), "/readyz") != null)) {
-                chaos.violation(node + (cluster.node(node).isAlive() ? " is not ready" : " has ended")
-                        + " although nothing is done to it");
-            }
-        }
-    }
-
-    private void awaitWrites() throws InterruptedException {
+    private boolean awaitWrites() throws IOException, InterruptedException {
         long goal = chaos.timeline().writes() + WRITES_OF_RECOVERY;
-        chaos.await(
-                "nobody can write although nothing is done to the nodes",
-                () -> chaos.timeline().writes() >= goal);
-        if (shards != null) {
-            shards.awaitSpanningWrites();
-        }
+        return chaos.awaitInPeace(
+                        cluster,
+                        "nobody can write although nothing is done to the nodes",
+                        () -> chaos.timeline().writes() >= goal)
+                && (shards == null || shards.awaitSpanningWrites());
     }
 
-    private void awaitEqual() throws InterruptedException {
-        if (shards != null) {
-            shards.awaitWhole();
-        }
-        try {
-            cluster.awaitCaughtUp();
-        } catch (AssertionError | VarveException e) {
-            chaos.violation("a node does not catch up although nothing is done to it: " + e.getMessage());
-        }
+    /** Returns for how long the faults went on. */
+    long seconds() {
+        return TimeUnit.NANOSECONDS.toSeconds(lastedNanos);
+    }
+
+    int total() {
+        return counts().values().stream().mapToInt(Integer::intValue).sum();
     }
 
     /** How often what happened. */

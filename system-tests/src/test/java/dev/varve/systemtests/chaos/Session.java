@@ -150,7 +150,7 @@ final class Session implements AutoCloseable {
 
     private Kind unexpected(String answer) {
         if (!chaos.http().tellsOfDamage(answer)) {
-            chaos.violation("an answer of " + nodes.get(node) + " that should not be: " + answer);
+            chaos.violation(Check.ANSWERS, "an answer of " + nodes.get(node) + " that should not be: " + answer);
         }
         return Kind.UNKNOWN;
     }

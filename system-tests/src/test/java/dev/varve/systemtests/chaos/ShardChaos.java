@@ -3,30 +3,40 @@ package dev.varve.systemtests.chaos;
 import dev.varve.protocol.ReplicaComparison;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.systemtests.ClusterProcesses;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
+import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.random.RandomGenerator;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** What shards add to a run: an operator, clients whose commands span shards, and their checks. For one thread. */
-final class ShardChaos {
+/**
+ * What shards add to a run: an operator, clients whose commands span shards, an archive, and their checks. For one
+ * thread; any thread may ask for the progress.
+ */
+final class ShardChaos implements AutoCloseable {
 
     private static final long THINKING_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(60);
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
-    private static final Duration WATCH_PATIENCE = Duration.ofMinutes(2);
+    private static final long LOST_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
     private static final int SHORT_WATCH_LINES = 30;
 
     /** A run with fewer spanning writes, reads, transfers or lines of watches has shown too little. */
     private static final int LEAST = 20;
 
     private static final Pattern UNFINISHED = Pattern.compile("(?m)^varve_(prepared_rows|spanning_commands) [1-9]");
+
+    /** Transfers of leaders and votes are no jobs, so only the logs show them. */
+    private static final Pattern BALANCER_STEP = Pattern.compile("the balancer's rule '(\\w+)' will ");
 
     private final Chaos chaos;
     private final ClusterProcesses cluster;
@@ -36,6 +46,8 @@ final class ShardChaos {
     private final ShardOperator operator;
     private final Accounts accounts;
     private final WriterLists lists;
+    private final Archive archive;
+    private final Restores restores;
     private final List<Thread> watchers = new ArrayList<>();
     private int sessions;
 
@@ -49,8 +61,10 @@ final class ShardChaos {
             Chaos chaos,
             ClusterProcesses cluster,
             Map<String, Integer> redisPorts,
+            Path directory,
             Duration length,
-            SplittableRandom random) {
+            SplittableRandom random)
+            throws IOException {
         this.chaos = chaos;
         this.cluster = cluster;
         this.nodes = cluster.names().stream()
@@ -61,40 +75,62 @@ final class ShardChaos {
         this.operator = new ShardOperator(chaos, urls, length, random.split());
         this.accounts = new Accounts(chaos, operator);
         this.lists = new WriterLists(chaos, operator);
+        this.archive = new Archive(chaos, directory.resolve("backup"), urls, length);
+        this.restores = new Restores(chaos, archive.repository(), accounts, length, random.split());
     }
 
-    /** Fits the faults to shards. A node with replicas cannot be removed, and a shard survives one lost disk. */
+    /** Fits the faults to shards. The balancer replaces nodes, and a shard survives one lost disk. */
     void adapt(Map<String, Fault> faults) {
-        faults.remove("replace");
+        faults.put("replace", (target, _, _) -> lose(target));
+        faults.put("kill-backup", (_, _, _) -> {
+            archive.kill();
+            return "";
+        });
         for (String kind : List.of("wipe", MachineFaults.FLIP)) {
             faults.computeIfPresent(kind, (_, fault) -> (target, hold, draws) -> {
-                awaitWhole();
-                String said = fault.strike(target, hold, draws);
-                chaos.await(
-                        target + " is not ready after it has lost data",
-                        () -> chaos.http().page(cluster.node(target).url(), "/readyz") != null);
-                awaitWhole();
-                return said;
+                if (!awaitWhole()) {
+                    return "left out";
+                }
+                try {
+                    return fault.strike(target, hold, draws);
+                } finally {
+                    var _ = chaos.awaitReady(cluster) && awaitWhole();
+                }
             });
         }
     }
 
+    /** Keeps a node away until the balancer has replaced its replicas, or for a while. It returns with its old ones. */
+    private String lose(String target) throws IOException {
+        long end = chaos.recorder().nanos() + LOST_NANOS_MAX;
+        cluster.node(target).kill();
+        while (operator.mayReplace(target) && chaos.recorder().nanos() < end) {
+            LockSupport.parkNanos(POLL_NANOS);
+        }
+        cluster.node(target).launch();
+        return "";
+    }
+
     /**
-     * Starts the operator and the clients, and returns the threads that end with the run. Waits for some of the first
-     * splits, or for none, so the faults of some runs also meet the enabling.
+     * Starts the archive, the clients and the operator. Waits for some of the first splits, or for none, so the faults
+     * of some runs also meet the enabling.
+     *
+     * @param threads gets those that end with the faults
      */
-    List<Thread> start(int clients) throws InterruptedException {
-        List<Thread> threads = new ArrayList<>();
+    void start(int clients, List<Thread> threads) throws IOException, InterruptedException {
+        threads.add(Thread.ofPlatform().name("archive").start(archive));
         for (int i = 0; i < clients; i++) {
             Work call = i % 2 == 0 ? lists::call : accounts::call;
             threads.add(start(session -> repeat(session, call)));
         }
         watchers.add(start(session -> accounts.watch(session, urls, Integer.MAX_VALUE)));
         watchers.add(start(session -> accounts.watch(session, urls, SHORT_WATCH_LINES)));
+        if (awaitShards("the first backup does not end", archive::hasBackup)) {
+            threads.add(Thread.ofPlatform().name("restores").start(restores));
+        }
         threads.add(Thread.startVirtualThread(operator));
         int splits = random.nextInt(ShardOperator.BOUNDARIES.size() + 1);
-        chaos.await("the first splits do not end", () -> operator.done("split") >= splits);
-        return threads;
+        awaitShards("the first splits do not end", () -> operator.doneByHand("split") >= splits);
     }
 
     private Thread start(Work work) {
@@ -102,10 +138,11 @@ final class ShardChaos {
         return Thread.startVirtualThread(() -> {
             try (session) {
                 work.run(session);
-            } catch (InterruptedException | RuntimeException e) {
-                if (chaos.violations().isEmpty()) { // Otherwise it may be a watch that was interrupted.
-                    chaos.violation("a client of the shards failed: " + e + " at " + List.of(e.getStackTrace()));
-                }
+            } catch (InterruptedException ended) {
+                // A watch has not ended in time, and that is reported.
+            } catch (RuntimeException e) {
+                chaos.violation(
+                        Check.HARNESS, "a client of the shards failed: " + e + " at " + List.of(e.getStackTrace()));
             }
         });
     }
@@ -129,39 +166,46 @@ final class ShardChaos {
         return drawn < leaders.size() ? leaders.get(drawn) : ofRoot;
     }
 
-    /** Waits until commands span shards again. The writes of one healthy shard would hide a stuck one. */
-    void awaitSpanningWrites() throws InterruptedException {
-        if (operator.done("split") < ShardOperator.BOUNDARIES.size()) {
-            return;
+    /** Returns whether commands span shards again. The writes of one healthy shard would hide a stuck one. */
+    boolean awaitSpanningWrites() throws IOException, InterruptedException {
+        if (operator.doneByHand("split") < ShardOperator.BOUNDARIES.size()) {
+            return true;
         }
         long writes = lists.spanningWrites() + 3;
         long transfers = accounts.spanningTransfers() + 3;
         long lines = accounts.lines() + 3;
-        chaos.await(
+        return awaitShards(
                 "spanning writes or watches stall although nothing is done to the nodes",
                 () -> lists.spanningWrites() >= writes
                         && accounts.spanningTransfers() >= transfers
                         && accounts.lines() >= lines);
     }
 
-    /** Waits until each shard has all its replicas. */
-    void awaitWhole() throws InterruptedException {
-        awaitShards("the shards do not become whole", operator::isWhole);
+    /** Returns whether each shard gets all its replicas, and the root its voters. */
+    boolean awaitWhole() throws IOException, InterruptedException {
+        return awaitShards("the shards do not become whole", operator::isWhole);
     }
 
-    private void awaitShards(String failure, Chaos.Hope hope) throws InterruptedException {
-        chaos.await(failure, () -> {
+    private boolean awaitShards(String failure, Chaos.Hope hope) throws IOException, InterruptedException {
+        boolean fulfilled = chaos.awaitInPeace(cluster, failure, () -> {
             LockSupport.parkNanos(POLL_NANOS);
             return hope.fulfilled();
         });
+        ShardStatus status = operator.last();
+        if (!fulfilled && status != null) {
+            chaos.timeline().note("the shards: " + status.toJson());
+        }
+        return fulfilled;
     }
 
     /** Returns what the run has yet to do to show anything, or null. */
     @Nullable
     String lack() {
-        if (operator.done("split") <= ShardOperator.BOUNDARIES.size() || operator.done("move") == 0) {
+        if (operator.doneByHand("split") <= ShardOperator.BOUNDARIES.size() || operator.doneByHand("move") == 0) {
             return "too few splits or moves have ended";
-        } else if (lists.spanningWrites() < LEAST || lists.spanningReads() < LEAST) {
+        } else if (operator.doneByBalancer() == 0 || operator.drains() == 0) {
+            return "the balancer has ended no job, or no drain";
+        } else if (lists.spanningWrites() < LEAST || lists.spanningReads() < LEAST || accounts.namedReads() == 0) {
             return "too few commands have spanned shards";
         }
         return accounts.spanningTransfers() < LEAST || accounts.lines() < LEAST
@@ -169,32 +213,55 @@ final class ShardChaos {
                 : null;
     }
 
-    /** Checks the end of the run. The threads that {@link #start} has returned must have ended. */
-    void finish() throws InterruptedException {
+    /** Checks the end of the run, apart from the archive. The threads of {@link #start} must have ended. */
+    void finish() {
         try (Session session = newSession()) {
-            accounts.endWatches(session);
-            for (Thread watcher : watchers) {
-                if (chaos.violations().isEmpty() && !watcher.join(WATCH_PATIENCE)) {
-                    chaos.violation("a watch does not report the last write");
-                }
-                watcher.interrupt();
-            }
-            awaitShards("a job does not end, or a replica does not become a member or leave", operator::isAtRest);
-            accounts.finish(session);
-            lists.finish(session);
-        }
-        for (String url : urls) {
-            awaitShards("a prepared row or a spanning command stays at " + url, () -> {
-                String metrics = chaos.http().page(url, "/metrics");
-                return metrics != null
-                        && metrics.contains("\nvarve_prepared_rows ")
-                        && !UNFINISHED.matcher(metrics).find();
+            chaos.attempt(Check.WATCHES, () -> {
+                accounts.endWatches(session);
+                chaos.require(
+                        "a watch does not report the last write",
+                        () -> watchers.stream().noneMatch(Thread::isAlive));
             });
+            watchers.forEach(Thread::interrupt);
+            chaos.attempt(Check.LIVENESS, this::awaitRest);
+            chaos.attempt(Check.LOST_WRITES, () -> accounts.finish(session));
+            chaos.attempt(Check.LOST_WRITES, () -> lists.finish(session));
         }
-        awaitShards("the replicas cannot be compared", this::compare);
-        if (lack() != null && chaos.violations().isEmpty()) {
-            chaos.violation("the run has done too little: " + lack());
+        chaos.attempt(Check.WATCHES, accounts::compareWatches);
+        chaos.attempt(
+                Check.LIVENESS,
+                () -> chaos.awaitPages(
+                        cluster,
+                        "/metrics",
+                        " keeps a prepared row or a spanning command",
+                        page -> page.contains("\nvarve_prepared_rows ")
+                                && !UNFINISHED.matcher(page).find()));
+        chaos.attempt(Check.LOST_WRITES, () -> chaos.require("the replicas cannot be compared", this::compare));
+        if (lack() != null) {
+            chaos.violation(Check.HARNESS, "the run has done too little: " + lack());
         }
+    }
+
+    /** The balancer must end its drain and make all groups whole. It is then paused, so that replicas stay. */
+    private void awaitRest() throws IOException, InterruptedException {
+        if (awaitShards("a drain does not end", operator::endDrains)) {
+            awaitWhole();
+        }
+        awaitShards("the balancer cannot be paused", operator::pauseBalancer);
+        awaitShards("a job does not end, or a replica does not become a member or leave", operator::isAtRest);
+    }
+
+    /**
+     * Archives the last writes, kills the nodes, and restores moments.
+     *
+     * @param contents the lasting values of the cluster; empty if they are unknown
+     */
+    void finishArchive(Map<String, String> contents) {
+        chaos.attempt(Check.RESTORED_MOMENTS, archive::finish);
+        close();
+        cluster.close();
+        chaos.say("the nodes have ended, and the last restores begin");
+        chaos.attempt(Check.RESTORED_MOMENTS, () -> restores.finish(contents));
     }
 
     /** Returns whether all replicas were compared. */
@@ -202,20 +269,37 @@ final class ShardChaos {
         StoreClient.Response response =
                 chaos.http().exchange(urls.getFirst(), "POST", "/v1/cluster/compare?timeout=1m", null, null);
         if (response.status() != 200) {
+            LockSupport.parkNanos(POLL_NANOS);
             return false;
         }
         ReplicaComparison comparison = ReplicaComparison.parse(response.body());
         if (comparison.groups().anyMatch(group -> !group.differences().isEmpty())) {
-            chaos.violation("replicas differ in the end: " + response.body());
+            chaos.violation(Check.LOST_WRITES, "replicas differ in the end: " + response.body());
+            return true;
         }
         return Boolean.TRUE.equals(comparison.equal());
     }
 
-    String summary() throws InterruptedException {
-        ShardStatus status = chaos.violations().isEmpty() ? null : operator.status();
-        return String.join("\n", operator.summary(), lists.summary(), accounts.summary())
-                + (status == null
-                        ? ""
-                        : "\nshards in the end: " + status.toJson().strip());
+    String progress() {
+        return "%s, %,d transfers across shards, %,d lines of watches, %d moments restored"
+                .formatted(operator.summary(), accounts.spanningTransfers(), accounts.lines(), restores.moments());
+    }
+
+    String summary() {
+        Map<String, Long> steps = cluster.names().stream()
+                .flatMap(node -> BALANCER_STEP.matcher(cluster.node(node).log()).results())
+                .collect(Collectors.groupingBy(step -> step.group(1), TreeMap::new, Collectors.counting()));
+        return String.join(
+                "\n",
+                operator.summary(),
+                "transfers of leaders and votes that the balancer has begun, by rule: " + steps,
+                lists.summary(),
+                accounts.summary(),
+                restores.summary() + "; " + archive.summary());
+    }
+
+    @Override
+    public void close() {
+        archive.close();
     }
 }

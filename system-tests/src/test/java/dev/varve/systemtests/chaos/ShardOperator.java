@@ -7,7 +7,6 @@ import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShownKey;
 import java.net.URLEncoder;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -19,27 +18,43 @@ import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Enables shards, splits them inside the keys of the clients, and moves their replicas, all by the routes of an
- * operator and whatever happens to the nodes. It runs on one thread; any thread may ask it.
+ * Enables shards, splits them inside the keys of the clients, moves their replicas, starts the balancer and drains
+ * nodes, all by the routes of an operator. It runs on one thread; any thread may ask it.
  */
 final class ShardOperator implements Runnable {
 
     /** The first splits. All groups of keys, lists and accounts then span shards. */
     static final List<String> BOUNDARIES = List.of(Keyspace.middle(0), Accounts.balance(4), Keyspace.middle(1));
 
-    /** Shards are never merged, and a small heap holds few replicas. So further splits are spread over the run. */
-    private static final int SPLITS_MAX = 10;
+    /** Shards are never merged, and each idle replica costs processor time. So a few splits are spread over the run. */
+    private static final int SPLITS_MAX = 5;
+
+    private static final int SHARDS_MAX = 10;
+
+    /** So short that the balancer replaces a node during its restart, and soon undoes what the operator has done. */
+    private static final String WAITS = "replace_after=5&rest=4";
+
+    /** The size limit is small now and then, until it has split a shard. For good, it would stop the rule spread. */
+    private static final long SMALL_SHARD_BYTES = 1 << 20;
+
+    private static final long LARGE_SHARD_BYTES = 1 << 30;
+    private static final long SMALL_SECONDS = 30;
+
+    /** The longest pause between drains, and the longest time of one that is stopped early. */
+    private static final long DRAIN_NANOS_MAX = TimeUnit.SECONDS.toNanos(40);
 
     private static final long SPLIT_NANOS_MIN = TimeUnit.SECONDS.toNanos(8);
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
     private static final int JOBS_MAX = 2;
     private static final Set<Integer> ANSWERS =
-            Set.of(200, 400, 503, 504, 507, StoreClient.Response.UNSENT, StoreClient.Response.LOST);
+            Set.of(200, 204, 400, 503, 504, 507, StoreClient.Response.UNSENT, StoreClient.Response.LOST);
 
     private final Chaos chaos;
     private final List<String> urls;
@@ -48,8 +63,17 @@ final class ShardOperator implements Runnable {
     private final AtomicInteger turn = new AtomicInteger();
     private final NavigableSet<String> boundaries = new ConcurrentSkipListSet<>();
     private final Map<Long, ShardJob> ended = new ConcurrentHashMap<>();
-    private volatile List<String> leaders = List.of();
+    private final AtomicInteger drains = new AtomicInteger();
+    private final AtomicInteger stoppedDrains = new AtomicInteger();
+    private volatile @Nullable ShardStatus last;
     private long nextSplitNanos;
+    private long nextDrainNanos;
+
+    /** When the present drain is stopped, even if its node is not empty. */
+    private long drainStopNanos = Long.MAX_VALUE;
+
+    /** The node of the last drain, until that is counted. */
+    private @Nullable String uncounted;
 
     ShardOperator(Chaos chaos, List<String> urls, Duration length, RandomGenerator random) {
         this.chaos = chaos;
@@ -63,13 +87,13 @@ final class ShardOperator implements Runnable {
         try {
             while (!chaos.stopped()) {
                 ShardStatus status = status();
-                if (status != null && running(status).size() < JOBS_MAX) {
+                if (status != null) {
                     act(status);
                 }
                 LockSupport.parkNanos(PAUSE_NANOS);
             }
         } catch (InterruptedException | RuntimeException e) {
-            chaos.violation("the operator failed: " + e);
+            chaos.violation(Check.HARNESS, "the operator failed: " + e);
         }
     }
 
@@ -77,31 +101,112 @@ final class ShardOperator implements Runnable {
         List<String> missing =
                 BOUNDARIES.stream().filter(key -> !boundaries.contains(key)).toList();
         if (status.replicas() == 0) {
-            ask("/v1/shards/enable?replicas=3&confirm=true&paused=true");
+            ask("POST", "/v1/shards/enable?replicas=3&confirm=true&paused=true");
         } else if (status.shards().isEmpty() || !missing.isEmpty()) {
             if (running(status).isEmpty() && !missing.isEmpty()) {
                 splitAt(missing.getFirst());
             }
-        } else if (done("move") > 0 && chaos.recorder().nanos() > nextSplitNanos && split(status)) {
+        } else {
+            setBalancer(status);
+            drain(status);
+            if (running(status).stream().filter(job -> job.rule() == null).count() < JOBS_MAX) {
+                beginJob(status);
+            }
+        }
+    }
+
+    private void setBalancer(ShardStatus status) throws InterruptedException {
+        boolean small = TimeUnit.NANOSECONDS.toSeconds(chaos.recorder().nanos()) / SMALL_SECONDS % 3 == 2
+                && status.shards().size() < SHARDS_MAX
+                && done(job -> job.kind().equals("split") && job.rule() != null) == 0;
+        long bytes = small ? SMALL_SHARD_BYTES : LARGE_SHARD_BYTES;
+        ShardStatus.Balancer balancer = status.balancer();
+        if (balancer == null || balancer.paused() || balancer.maxShardBytes() != bytes) {
+            ask("POST", "/v1/shards/balancer?paused=false&" + WAITS + "&max_shard_bytes=" + bytes);
+        }
+    }
+
+    /** Drains one node after the other. Each drain but the first may be stopped early. */
+    private void drain(ShardStatus status) throws InterruptedException {
+        long now = chaos.recorder().nanos();
+        ShardStatus.Node drained = drained(status);
+        if (drained != null) {
+            stopDrain(drained, now > drainStopNanos);
+            nextDrainNanos = now + random.nextLong(DRAIN_NANOS_MAX / 2, DRAIN_NANOS_MAX);
+        } else if (now > nextDrainNanos) {
+            uncounted = any(status.nodes().stream()
+                            .filter(node -> !isEmpty(node))
+                            .toList())
+                    .name();
+            boolean early = drains.get() > 0 && random.nextInt(4) == 0;
+            drainStopNanos = early ? now + random.nextLong(DRAIN_NANOS_MAX / 4) : Long.MAX_VALUE;
+            nextDrainNanos = now + SPLIT_NANOS_MIN; // The next node that is asked may not know of this drain yet.
+            ask("PUT", "/v1/shards/drained?id=" + uncounted);
+        }
+    }
+
+    private static ShardStatus.@Nullable Node drained(ShardStatus status) {
+        return status.nodes().stream()
+                .filter(ShardStatus.Node::draining)
+                .findFirst()
+                .orElse(null);
+    }
+
+    private static boolean isEmpty(ShardStatus.Node node) {
+        return node.replicas() == 0 && !node.votes();
+    }
+
+    private void stopDrain(ShardStatus.Node node, boolean early) throws InterruptedException {
+        if (isEmpty(node) || early) {
+            if (node.name().equals(uncounted)) {
+                (isEmpty(node) ? drains : stoppedDrains).incrementAndGet();
+                uncounted = null;
+            }
+            ask("DELETE", "/v1/shards/drained?id=" + node.name());
+        }
+    }
+
+    /** Stops a drain whose node is empty. Returns whether there is none. The thread of the operator must have ended. */
+    boolean endDrains() throws InterruptedException {
+        ShardStatus status = status();
+        ShardStatus.Node drained = status == null ? null : drained(status);
+        if (drained != null) {
+            stopDrain(drained, false);
+        }
+        return status != null && drained == null;
+    }
+
+    /** Returns whether the balancer has been paused now. */
+    boolean pauseBalancer() throws InterruptedException {
+        return ask("POST", "/v1/shards/balancer?paused=true");
+    }
+
+    private void beginJob(ShardStatus status) throws InterruptedException {
+        boolean hasMoved = doneByHand("move") > 0;
+        if (hasMoved
+                && chaos.recorder().nanos() > nextSplitNanos
+                && status.shards().size() < SHARDS_MAX
+                && split(status)) {
             nextSplitNanos = chaos.recorder().nanos() + splitNanos;
-        } else if (done("move") == 0 || random.nextInt(3) == 0) {
+        } else if (!hasMoved || random.nextInt(10) == 0) {
             move(any(status.shards()), status);
         }
     }
 
     private boolean split(ShardStatus status) throws InterruptedException {
         return switch (random.nextInt(5)) {
-            case 0 -> ask("/v1/shards/split?shard=" + any(status.shards()).id());
+            case 0 ->
+                ask("POST", "/v1/shards/split?shard=" + any(status.shards()).id());
             case 1 -> splitAt(Accounts.balance(random.nextInt(Accounts.COUNT)) + (random.nextBoolean() ? "" : "/"));
             default -> splitAt(chaos.keyspace().anyKey(random));
         };
     }
 
     private boolean splitAt(String key) throws InterruptedException {
-        return ask("/v1/shards/split?key=" + URLEncoder.encode(key, UTF_8));
+        return ask("POST", "/v1/shards/split?key=" + URLEncoder.encode(key, UTF_8));
     }
 
-    /** Half of the moves take the leader away. A few only add a replica, and a later one removes one again. */
+    /** Half of the moves take the leader away. Some only add a replica, and the balancer or a move removes one. */
     private void move(ShardStatus.Shard shard, ShardStatus status) throws InterruptedException {
         List<String> free = status.nodes().stream()
                 .map(ShardStatus.Node::name)
@@ -114,9 +219,9 @@ final class ShardOperator implements Runnable {
                         : any(shard.replicas()).node());
         String target = "/v1/shards/move?shard=" + shard.id();
         if (shard.replicas().size() > status.replicas() || free.isEmpty()) {
-            ask(target + from);
+            ask("POST", target + from);
         } else {
-            ask(target + (random.nextInt(8) == 0 ? "" : from) + "&to=" + any(free));
+            ask("POST", target + (random.nextInt(4) == 0 ? "" : from) + "&to=" + any(free));
         }
     }
 
@@ -124,18 +229,20 @@ final class ShardOperator implements Runnable {
         return some.get(random.nextInt(some.size()));
     }
 
-    /** Returns whether a job has begun. */
-    private boolean ask(String target) throws InterruptedException {
+    /** Returns whether a request has succeeded. A refusal is no violation: a job may run, or a node be drained. */
+    private boolean ask(String method, String target) throws InterruptedException {
         long begin = chaos.recorder().nanos();
-        StoreClient.Response response = chaos.http().exchange(nextUrl(), "POST", target, null, null);
-        if (!ANSWERS.contains(response.status())) {
-            chaos.violation(target + " was answered with " + response);
-        } else if (response.status() == 200) {
-            chaos.timeline().fault("job", target, begin, chaos.recorder().nanos());
+        StoreClient.Response response = chaos.http().exchange(nextUrl(), method, target, null, null);
+        String request = method + " " + target;
+        boolean succeeded = response.status() / 100 == 2;
+        if (!ANSWERS.contains(response.status()) && !chaos.http().tellsOfDamage(response.body())) {
+            chaos.violation(Check.ANSWERS, request + " was answered with " + response);
+        } else if (succeeded) {
+            chaos.timeline().fault("job", request, begin, chaos.recorder().nanos());
         } else {
-            chaos.timeline().note(target + " " + response);
+            chaos.timeline().note(request + " " + response);
         }
-        return response.status() == 200;
+        return succeeded;
     }
 
     private String nextUrl() {
@@ -150,17 +257,13 @@ final class ShardOperator implements Runnable {
             return null;
         }
         ShardStatus status = ShardStatus.parse(response.body());
-        List<String> leading = new ArrayList<>();
         for (ShardStatus.Shard shard : status.shards()) {
             ShownKey start = shard.start();
             if (start != null) {
                 boundaries.add(start.toString());
             }
-            if (shard.leader() != null) {
-                leading.add(shard.leader());
-            }
         }
-        leaders = leading;
+        last = status;
         status.jobs().stream().filter(job -> !job.isRunning()).forEach(job -> ended.put(job.number(), job));
         return status;
     }
@@ -169,11 +272,11 @@ final class ShardOperator implements Runnable {
         return status.jobs().stream().filter(ShardJob::isRunning).toList();
     }
 
-    /** Returns whether each shard survives the loss of any disk now. Moves may run. */
+    /** Returns whether the root and each shard survive the loss of any disk now. Moves may run. */
     boolean isWhole() throws InterruptedException {
         ShardStatus status = status();
         return status != null
-                && status.nodes().stream().allMatch(ShardStatus.Node::answers)
+                && status.nodes().stream().allMatch(node -> node.answers() && (node.votes() || node.draining()))
                 && running(status).stream().allMatch(job -> job.kind().equals("move"))
                 && status.shards().stream().allMatch(shard -> shard.isWhole() && serving(shard) >= status.replicas());
     }
@@ -200,20 +303,58 @@ final class ShardOperator implements Runnable {
 
     /** Returns the last known leader of each shard. */
     List<String> leaders() {
-        return leaders;
+        ShardStatus status = last;
+        return status == null
+                ? List.of()
+                : status.shards().stream()
+                        .flatMap(shard -> Stream.ofNullable(shard.leader()))
+                        .toList();
     }
 
-    /** Returns how many jobs of a kind have succeeded. */
-    long done(String kind) {
+    /** Returns the last answer to {@link #status}, or null. */
+    @Nullable
+    ShardStatus last() {
+        return last;
+    }
+
+    /** Returns whether the balancer is known to run, and a node to have replicas. */
+    boolean mayReplace(String name) {
+        ShardStatus status = last;
+        ShardStatus.Balancer balancer = status == null ? null : status.balancer();
+        ShardStatus.Node node = status == null ? null : status.node(name);
+        return balancer != null && !balancer.paused() && node != null && node.replicas() > 0;
+    }
+
+    /** Returns how many jobs of a kind have succeeded that the balancer has not begun. */
+    long doneByHand(String kind) {
+        return done(job -> job.kind().equals(kind) && job.rule() == null);
+    }
+
+    long doneByBalancer() {
+        return done(job -> job.rule() != null);
+    }
+
+    private long done(Predicate<ShardJob> filter) {
         return ended.values().stream()
-                .filter(job -> job.kind().equals(kind) && job.step().equals(ShardJob.DONE))
+                .filter(job -> job.step().equals(ShardJob.DONE))
+                .filter(filter)
                 .count();
+    }
+
+    /** Returns how many nodes were drained completely. */
+    int drains() {
+        return drains.get();
     }
 
     String summary() {
         Map<String, Long> jobs = ended.values().stream()
                 .collect(Collectors.groupingBy(
-                        job -> job.kind() + " " + job.step(), TreeMap::new, Collectors.counting()));
-        return "jobs: " + jobs + "; boundaries: " + boundaries;
+                        job -> job.kind()
+                                + (job.rule() == null ? "" : " by " + job.rule())
+                                + (job.step().equals(ShardJob.DONE) ? "" : " " + job.step()),
+                        TreeMap::new,
+                        Collectors.counting()));
+        return "%d shards, jobs %s, %d drains completed and %d stopped early"
+                .formatted(boundaries.size() + 1, jobs, drains.get(), stoppedDrains.get());
     }
 }

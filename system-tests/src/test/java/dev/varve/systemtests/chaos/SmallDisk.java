@@ -9,6 +9,7 @@ final class SmallDisk implements AutoCloseable {
 
     private static final String LARGE = "size=4g";
     private static final long MIB = 1 << 20;
+    private static final int ATTEMPTS_MAX = 20;
 
     private final Tools tools;
     private final Path place;
@@ -25,21 +26,26 @@ final class SmallDisk implements AutoCloseable {
         return mounted;
     }
 
-    /** Leaves so little space. */
+    /** Leaves so little space. That is refused if the node has written more meanwhile, and then tried again. */
     void shrink(int mebibytesLeft) throws IOException, InterruptedException {
-        long used = Files.getFileStore(place).getTotalSpace()
-                - Files.getFileStore(place).getUsableSpace();
-        resize("size=" + (used / MIB + 1 + mebibytesLeft) + "m");
+        for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+            long used = Files.getFileStore(place).getTotalSpace()
+                    - Files.getFileStore(place).getUsableSpace();
+            if (resize("size=" + (used / MIB + 1 + mebibytesLeft + attempt) + "m")) {
+                return;
+            }
+        }
+        throw new IOException("the file system cannot be made smaller");
     }
 
     void enlarge() throws IOException, InterruptedException {
-        resize(LARGE);
+        if (!resize(LARGE)) {
+            throw new IOException("the file system cannot be made larger");
+        }
     }
 
-    private void resize(String size) throws IOException, InterruptedException {
-        if (!tools.run("mount", "-o", "remount," + size, place.toString())) {
-            throw new IOException("the file system cannot be resized");
-        }
+    private boolean resize(String size) throws IOException, InterruptedException {
+        return tools.run("mount", "-o", "remount," + size, place.toString());
     }
 
     @Override

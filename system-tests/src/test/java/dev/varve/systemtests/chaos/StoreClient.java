@@ -237,13 +237,13 @@ class StoreClient implements AutoCloseable {
                 .orElse(0L);
     }
 
-    /** The body of a page of a node, or null if it does not give it within a second. */
+    /** The body of a page of a node, or null if it does not give it within three seconds. */
     @Nullable
     String page(String url, String path) throws InterruptedException {
         try {
             HttpResponse<String> response = http.send(
                     HttpRequest.newBuilder(URI.create(url + path))
-                            .timeout(Duration.ofSeconds(1))
+                            .timeout(Duration.ofSeconds(3))
                             .build(),
                     BodyHandlers.ofString(UTF_8));
             return response.statusCode() == 200 ? response.body() : null;

@@ -4,6 +4,7 @@ import dev.varve.systemtests.chaos.Session.Reply;
 import dev.varve.testkit.history.Outcome.Kind;
 import dev.varve.testkit.history.SerializabilityChecker;
 import dev.varve.testkit.history.Transaction;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -17,6 +18,7 @@ import java.util.random.RandomGenerator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Batches, transactions, scripts and reads on keys in several shards, for the {@link SerializabilityChecker}. Each
@@ -26,6 +28,10 @@ import java.util.stream.Stream;
 final class WriterLists {
 
     private static final int COMMANDS_MAX = 150;
+
+    /** So many sets of keys are read at once in the end. */
+    private static final int SETS_OF_A_READ = 20;
+
     private static final String LIST = "list";
     private static final Pattern WRITER = Pattern.compile("(w\\d+\\.\\d+);");
     private static final Pattern NEXT = Pattern.compile("\"next\":\"([^\"]*)\"");
@@ -47,6 +53,7 @@ final class WriterLists {
     private final List<Keys> all = new ArrayList<>();
     private final AtomicLong spanningWrites = new AtomicLong();
     private final AtomicLong spanningReads = new AtomicLong();
+    private final AtomicLong recorded = new AtomicLong();
 
     /** Some keys, and all commands on them. */
     private static final class Keys {
@@ -54,6 +61,10 @@ final class WriterLists {
         final List<Transaction> history = new ArrayList<>();
         int begun;
         int ended;
+
+        /** The last values, once no write can follow. The history is then dropped. */
+        @Nullable
+        Map<String, List<String>> settled;
 
         Keys(int number) {
             for (int lane = 0; lane < Keyspace.LANES; lane++) {
@@ -90,8 +101,45 @@ final class WriterLists {
             default -> range(session, keys);
         }
         if (release(keys)) {
-            check(keys);
+            settle(session, keys);
         }
+    }
+
+    /** Reads all keys and checks their history. If that read shows each write that may be made, it alone is kept. */
+    private void settle(Session session, Keys keys) {
+        Map<String, List<String>> values = readAll(session, List.of(keys));
+        check(Check.HISTORIES, keys);
+        synchronized (keys) {
+            if (!values.isEmpty()
+                    && keys.history.stream()
+                            .filter(each -> each.outcome() == Kind.UNKNOWN)
+                            .allMatch(each -> each.appends().stream()
+                                    .allMatch(key ->
+                                            values.getOrDefault(key, List.of()).contains(each.id())))) {
+                keys.settled = values;
+                keys.history.clear();
+            }
+        }
+    }
+
+    /** Reads all keys of some sets in one transaction. Returns no values if it fails. */
+    private Map<String, List<String>> readAll(Session session, List<Keys> sets) {
+        List<Command> parts =
+                sets.stream().map(keys -> new Command(session, keys, Set.of())).toList();
+        List<String> names = sets.stream().flatMap(keys -> keys.names.stream()).toList();
+        Reply reply =
+                session.transaction(names.stream().map(WriterLists::reading).toList());
+        Map<String, List<String>> values = values(names, reply);
+        for (Command part : parts) {
+            Map<String, List<String>> own = new HashMap<>(values);
+            own.keySet().retainAll(part.keys.names);
+            part.end(reply.kind(), own);
+        }
+        return values;
+    }
+
+    private static List<String> reading(String key) {
+        return key.endsWith(LIST) ? List.of("LRANGE", key, "0", "-1") : List.of("GET", key);
     }
 
     private synchronized Keys acquire() {
@@ -115,14 +163,13 @@ final class WriterLists {
                 .toList();
     }
 
-    private boolean transaction(Session session, Keys keys, List<String> read, Set<String> appends) {
+    private void transaction(Session session, Keys keys, List<String> read, Set<String> appends) {
         Command command = new Command(session, keys, appends);
         List<List<String>> commands = new ArrayList<>();
-        read.forEach(key -> commands.add(key.endsWith(LIST) ? List.of("LRANGE", key, "0", "-1") : List.of("GET", key)));
+        read.forEach(key -> commands.add(reading(key)));
         appends.forEach(key -> commands.add(List.of(key.endsWith(LIST) ? "RPUSH" : "APPEND", key, command.mark())));
         Reply reply = session.transaction(commands);
         command.end(reply.kind(), values(read, reply));
-        return reply.isDone();
     }
 
     /** The script declares only some of its keys, or none. */
@@ -248,34 +295,49 @@ final class WriterLists {
             synchronized (keys) {
                 keys.history.add(ended);
             }
+            recorded.incrementAndGet();
             if (outcome == Kind.DONE && operator.spans(appends.isEmpty() ? reads.keySet() : appends)) {
                 (appends.isEmpty() ? spanningReads : spanningWrites).incrementAndGet();
             }
         }
     }
 
-    private void check(Keys keys) {
+    private void check(Check check, Keys keys) {
         List<Transaction> history;
         synchronized (keys) {
             history = List.copyOf(keys.history);
         }
         for (String violation : SerializabilityChecker.check(history)) {
             Set<String> words = new HashSet<>(List.of(violation.split("[ ,]+", -1)));
-            chaos.violation(violation + ": "
-                    + history.stream()
-                            .filter(each -> words.contains(each.id()))
-                            .limit(6)
-                            .toList());
+            chaos.violation(
+                    check,
+                    violation + ": "
+                            + history.stream()
+                                    .filter(each -> words.contains(each.id()))
+                                    .limit(6)
+                                    .toList());
         }
     }
 
     /** Reads all keys once more, and checks again. So no write was lost since. No client may run any more. */
-    synchronized void finish(Session session) throws InterruptedException {
-        for (Keys keys : all) {
-            chaos.await(
-                    "nobody can read " + keys.names + " in the end",
-                    () -> transaction(session, keys, keys.names, Set.of()));
-            check(keys);
+    synchronized void finish(Session session) throws IOException, InterruptedException {
+        all.stream().filter(keys -> keys.ended < COMMANDS_MAX).forEach(keys -> check(Check.HISTORIES, keys));
+        for (int first = 0; first < all.size(); first += SETS_OF_A_READ) {
+            List<Keys> sets = all.subList(first, Math.min(all.size(), first + SETS_OF_A_READ));
+            Map<String, List<String>> values = new HashMap<>();
+            chaos.require("nobody can read the lists in the end", () -> {
+                values.putAll(readAll(session, sets));
+                return !values.isEmpty();
+            });
+            for (Keys keys : sets) {
+                Map<String, List<String>> settled = keys.settled;
+                if (settled == null) {
+                    check(Check.LOST_WRITES, keys);
+                } else if (!values.entrySet().containsAll(settled.entrySet())) {
+                    chaos.violation(
+                            Check.LOST_WRITES, "lists had settled at " + settled + ", but the end has " + keys.history);
+                }
+            }
         }
     }
 
@@ -287,10 +349,8 @@ final class WriterLists {
         return spanningReads.get();
     }
 
-    /** No client may run any more. */
-    synchronized String summary() {
+    String summary() {
         return "%,d commands checked for serializability; %,d writes and %,d reads have spanned shards"
-                .formatted(
-                        all.stream().mapToLong(keys -> keys.history.size()).sum(), spanningWrites(), spanningReads());
+                .formatted(recorded.get(), spanningWrites(), spanningReads());
     }
 }

@@ -1,0 +1,35 @@
+package dev.varve.systemtests.chaos;
+
+import java.util.Locale;
+
+/** A property of a run that gets its own verdict. */
+enum Check {
+    /** Calls are linearizable, commands are serializable, and the accounts keep their sum in each read. */
+    HISTORIES,
+    /** In the end all nodes and replicas hold the same, and each acknowledged write. */
+    LOST_WRITES,
+    /** The accounts keep their sum after each line of a watch, and agree with the answers. */
+    WATCHES,
+    /** The accounts keep their sum in each restored moment, and the latest moment has all keys. */
+    RESTORED_MOMENTS,
+    /** The cluster recovers from each fault, and no node ends by itself. */
+    LIVENESS,
+    /** Each error that a client gets is documented for its request. */
+    ANSWERS,
+    /** The test's own parts work, and the run has done enough. */
+    HARNESS;
+
+    /** Returns whether a violation ends the faults, since further ones could destroy its traces in the nodes' data. */
+    boolean endsFaults() {
+        return this == HISTORIES || this == LOST_WRITES;
+    }
+
+    boolean needsShards() {
+        return this == WATCHES || this == RESTORED_MOMENTS;
+    }
+
+    @Override
+    public String toString() {
+        return name().toLowerCase(Locale.ROOT).replace('_', ' ');
+    }
+}
