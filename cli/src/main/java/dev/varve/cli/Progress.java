@@ -3,6 +3,7 @@ package dev.varve.cli;
 import dev.varve.transfer.Meter;
 import java.time.Duration;
 import java.util.Locale;
+import java.util.concurrent.atomic.AtomicLong;
 import me.tongfei.progressbar.DelegatingProgressBarConsumer;
 import me.tongfei.progressbar.ProgressBar;
 import me.tongfei.progressbar.ProgressBarBuilder;
@@ -17,6 +18,10 @@ public final class Progress implements Meter, AutoCloseable {
     private static final int WIDTH_CHARS = 100;
     private static final int UPDATE_MILLIS = 200;
     private static final int BAR_CHARS = 25;
+
+    /** A sum of bytes is shown again each time that it passes a multiple of this. */
+    private static final int SHOWN_BYTES = 64 << 10;
+
     /** The unit of what takes a given time. */
     public static final String SECONDS = " s";
 
@@ -103,6 +108,24 @@ public final class Progress implements Meter, AutoCloseable {
         if (bar != null) {
             bar.stepBy(steps);
         }
+    }
+
+    /** Returns a meter of bytes, whose sum stands behind a bar that counts something else. */
+    public Meter bytesBehind() {
+        AtomicLong sum = new AtomicLong();
+        return new Meter() {
+            @Override
+            public void step(long bytes) {
+                if (bar != null && sum.addAndGet(bytes) % SHOWN_BYTES < bytes) {
+                    message(Sizes.show(sum.get()));
+                }
+            }
+
+            @Override
+            public void say(String line) {
+                Progress.this.say(line);
+            }
+        };
     }
 
     /** Says something behind the bar. */

@@ -38,6 +38,16 @@ public final class Wording {
                 : String.format(Locale.ROOT, "%.1f %s", size, NAMES[unit]);
     }
 
+    /** A number with its noun, such as "1 key" or "1,200 keys". */
+    public static String count(long number, String noun) {
+        return count(number, noun, noun + "s");
+    }
+
+    /** The same for a noun with another plural. */
+    public static String count(long number, String singular, String plural) {
+        return String.format(Locale.ROOT, "%,d %s", number, number == 1 ? singular : plural);
+    }
+
     /** A duration as an option takes it. */
     public static String duration(Duration duration) {
         long millis = duration.toMillis();

@@ -12,6 +12,7 @@ import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
+import dev.varve.transfer.Meter;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.PartFile;
 import dev.varve.transfer.csv.CsvSink;
@@ -20,6 +21,8 @@ import dev.varve.transfer.exporter.Sink;
 import dev.varve.transfer.files.DirectorySink;
 import dev.varve.transfer.files.ZipSink;
 import dev.varve.transfer.json.NdjsonSink;
+import dev.varve.transfer.redis.RedisAddress;
+import dev.varve.transfer.redis.RedisSink;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,19 +35,23 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Brings entries from the store into files. */
+/** Brings entries from the store into files or into Redis. */
 @Command(
         name = "export",
         description = {
-            "Writes entries to a JSON or CSV file, a directory or a zip file, in the order of their keys.",
+            "Writes entries to Redis, a JSON or CSV file, a directory or a zip file, in the order of their keys.",
+            "Redis gets all types and databases, with deadlines and consumer groups, and with --resp the functions.",
             "In a directory or zip file, the path of a file is its key. Keys that are not safe paths"
                     + " (absolute, with '..', not UTF-8 in a zip file, or 'app/db' beside 'app') are skipped and"
                     + " reported, and the exit code is 1. NDJSON and CSV take every key.",
-            "Only NDJSON keeps hashes, sets, lists, sorted sets and streams. The other formats skip and report them,"
-                    + " and the exit code is 1.",
+            "Of the files, only NDJSON keeps hashes, sets, lists, sorted sets and streams. The other formats skip and"
+                    + " report them, and the exit code is 1.",
             "NDJSON and CSV also keep the time until a key expires (\"ttl\"). A directory or zip file does not."
         })
 public final class ExportCommand implements Callable<Integer> {
+
+    private static final String REDIS_IS_INCOMPLETE = "Redis has only a part of the keys, and some may be incomplete."
+            + " Correct the cause, and run the same command again with --overwrite.";
 
     private final Console console;
 
@@ -57,11 +64,17 @@ public final class ExportCommand implements Callable<Integer> {
     @Mixin
     private RangeOptions range = new RangeOptions();
 
+    @Mixin
+    private RedisExport redis = new RedisExport();
+
     @Parameters(
             index = "0",
             paramLabel = "TARGET",
-            description = "A directory (existing, or ending in /), a .zip, .ndjson or .csv file, or - for standard"
-                    + " output.")
+            description = {
+                "A directory (existing, or ending in /), a .zip, .ndjson or .csv file, or - for standard output.",
+                "Or Redis: redis://[[USER:]PASSWORD@]HOST[:PORT][/DB], or rediss:// for TLS. The password may be in"
+                        + " REDISCLI_AUTH."
+            })
     private String target = "";
 
     @Option(names = "--start", paramLabel = "KEY", description = "First key, inclusive.")
@@ -70,7 +83,7 @@ public final class ExportCommand implements Callable<Integer> {
     @Option(names = "--end", paramLabel = "KEY", description = "Last key, inclusive.")
     private @Nullable String end;
 
-    @Option(names = "--strip-prefix", description = "Remove --prefix from the paths. This reverses 'import --prefix'.")
+    @Option(names = "--strip-prefix", description = "Remove --prefix from the keys. This reverses 'import --prefix'.")
     private boolean stripPrefix;
 
     @Option(
@@ -79,7 +92,7 @@ public final class ExportCommand implements Callable<Integer> {
             description = "ndjson, csv, dir or zip. Default: detected from the name of the target; ndjson for -.")
     private @Nullable TransferFormat format;
 
-    @Option(names = "--overwrite", description = "Replace existing files.")
+    @Option(names = "--overwrite", description = "Replace existing files, or keys of a Redis that is not empty.")
     private boolean overwrite;
 
     @Option(
@@ -108,32 +121,69 @@ public final class ExportCommand implements Callable<Integer> {
             }
             strip = keys.decode(range.prefix());
         }
+        if (RedisAddress.isIn(target)) {
+            return toRedis(strip);
+        } else if (redis.isGiven()) {
+            throw new Usage("--resp, --redis-tls-cert and --redis-tls-key are for Redis, not for files.");
+        }
         long started = console.ticker().nanos();
         Progress progress = Progress.start(console, "export", -1, " MiB", 1 << 20);
         Exporter exporter;
-        try (VarveClient client = connection.connect(connection.url(), Outage.clientOptions(wait));
+        try (VarveClient client = connect();
                 Sink sink = open();
                 progress) {
-            Outage outage = new Outage(wait, console.ticker(), progress::say);
-            exporter = new Exporter(client, outage, progress, strip, stale);
-            try {
-                exporter.run(range.query(keys, start, end), sink);
-                sink.finish();
-            } catch (IOException | RuntimeException e) {
-                if (e instanceof RefusedException refused && refused.status() == 403) {
-                    progress.say("Export only keys that the user may read, with --prefix.");
-                    throw e;
-                }
-                progress.say(
-                        sink.keepsParts()
-                                ? howToGoOn(exporter)
-                                : (target.equals("-") ? "Standard output" : "The file " + target)
-                                        + " is incomplete. Run the same command again to start from the beginning.");
-                throw e;
-            }
+            exporter = copy(client, sink, progress, strip);
         }
-        report(exporter, (console.ticker().nanos() - started) / 1e9);
+        report(exporter, started);
         return exporter.refused() == 0 ? ExitCode.OK : ExitCode.FAILED;
+    }
+
+    private int toRedis(byte[] strip) throws IOException {
+        if (format != null) {
+            throw new Usage("--format is for files, not for Redis.");
+        }
+        RedisAddress address = RedisAddress.parse(target, console.environment().get("REDISCLI_AUTH"));
+        byte[] prefix = range.prefix() == null || stripPrefix ? new byte[0] : keys.decode(range.prefix());
+        long started = console.ticker().nanos();
+        try (VarveClient client = connect()) {
+            long count = RedisExport.count(console, client, range.query(keys, start, end));
+            Progress progress = Progress.start(console, "export", count, " keys", 1);
+            RedisSink sink;
+            Exporter exporter;
+            try (progress;
+                    RedisSink opened = redis.open(address, connection, prefix, overwrite, progress);
+                    Interruption _ = new Interruption(() -> progress.say(REDIS_IS_INCOMPLETE))) {
+                sink = opened;
+                exporter = copy(client, sink, progress.bytesBehind(), strip);
+            }
+            report(exporter, started);
+            return redis.report(console, sink) ? ExitCode.OK : ExitCode.FAILED;
+        }
+    }
+
+    private VarveClient connect() {
+        return connection.connect(connection.url(), Outage.clientOptions(wait));
+    }
+
+    private Exporter copy(VarveClient client, Sink sink, Meter bytes, byte[] strip) throws IOException {
+        Exporter exporter = new Exporter(client, new Outage(wait, console.ticker(), bytes::say), bytes, strip, stale);
+        try {
+            exporter.run(range.query(keys, start, end), sink);
+            sink.finish();
+            return exporter;
+        } catch (IOException | RuntimeException e) {
+            if (e instanceof RefusedException refused && refused.status() == 403) {
+                bytes.say("Export only keys that the user may read, with --prefix.");
+            } else if (sink instanceof RedisSink) {
+                bytes.say(exporter.snapshots() == 0 ? "Nothing was exported." : REDIS_IS_INCOMPLETE);
+            } else if (sink.keepsParts()) {
+                bytes.say(howToGoOn(exporter));
+            } else {
+                bytes.say((target.equals("-") ? "Standard output" : "The file " + target)
+                        + " is incomplete. Run the same command again to start from the beginning.");
+            }
+            throw e;
+        }
     }
 
     private Sink open() throws IOException {
@@ -195,12 +245,12 @@ public final class ExportCommand implements Callable<Integer> {
         return key == null ? "" : " " + option + " " + KeyEncoding.HEX.encode(keys.decode(key));
     }
 
-    private void report(Exporter exporter, double seconds) {
+    private void report(Exporter exporter, long startedNanos) {
         console.say("Exported %d entries, %s, in %.1f s%s%s"
                 .formatted(
                         exporter.written(),
                         Sizes.show(exporter.writtenBytes()),
-                        seconds,
+                        (console.ticker().nanos() - startedNanos) / 1e9,
                         exporter.refused() == 0 ? "" : ", " + exporter.refused() + " skipped",
                         exporter.snapshots() == 1
                                 ? ""

@@ -13,7 +13,6 @@ import dev.varve.transfer.files.ZipSource;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.json.JsonSource;
 import dev.varve.transfer.redis.RedisAddress;
-import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisSource;
 import dev.varve.transfer.text.SourceText;
 import java.io.IOException;
@@ -21,7 +20,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Locale;
-import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -124,10 +122,9 @@ final class SourceOptions {
             throw new Usage("--format, --columns, --header and --delimiter are for files, not for Redis.");
         }
         RedisAddress address = RedisAddress.parse(source, console.environment().get("REDISCLI_AUTH"));
-        SSLContext tls = redis.tls(address, connection);
         return new RedisSource(
                 address,
-                node -> RedisConnection.open(node, tls, connection.timeout()),
+                redis.connector(address, connection),
                 redis.match(),
                 redis.allDatabases(address),
                 prefixBytes,

@@ -1,21 +1,14 @@
 package dev.varve.cli.transfer;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.ExitCode;
-import dev.varve.cli.Shell;
 import dev.varve.client.CollectionPart;
 import dev.varve.client.Entry;
-import dev.varve.client.RangeQuery;
-import dev.varve.client.RangeReader;
 import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
-import dev.varve.server.ClusterSettings;
-import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
-import dev.varve.testkit.MissingTool;
 import dev.varve.testkit.network.FreePort;
 import dev.varve.transfer.redis.Omissions;
 import dev.varve.transfer.redis.RedisAddress;
@@ -23,13 +16,9 @@ import dev.varve.transfer.redis.RedisCollections;
 import dev.varve.transfer.redis.RedisConnection;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStreamReader;
-import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
-import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -39,122 +28,13 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.TreeMap;
-import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Assumptions;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Imports from {@code redis-server} 7.0, which is skipped if it is missing, and from Varve itself. */
-class RedisImportTest {
-
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
-
-    @TempDir
-    private Path directory;
-
-    private VarveServer server;
-    private final List<Process> started = new ArrayList<>();
-    private final Shell shell = new Shell();
-
-    @BeforeEach
-    void start() {
-        server = serve("target");
-    }
-
-    private VarveServer serve(String name) {
-        return VarveServer.start(ServerOptions.builder(directory.resolve(name))
-                .http("127.0.0.1", 0)
-                .resp(new ClusterSettings.Address("127.0.0.1", 0))
-                .build());
-    }
-
-    @AfterEach
-    void stop() throws InterruptedException {
-        server.close();
-        for (Process redis : started) {
-            redis.destroyForcibly();
-            redis.waitFor();
-        }
-    }
-
-    private RedisAddress startRedis(String... more) throws Exception {
-        int port = FreePort.find();
-        Path home = Files.createDirectory(directory.resolve("redis-" + port));
-        String settings = "port " + port + "\nbind 127.0.0.1\nsave \"\"\nrequirepass s3cret\nmasterauth s3cret\ndir "
-                + home + "\n" + String.join("\n", more) + "\n";
-        try {
-            started.add(new ProcessBuilder("redis-server", "-")
-                    .redirectInput(Files.writeString(home.resolve("redis.conf"), settings)
-                            .toFile())
-                    .redirectErrorStream(true)
-                    .redirectOutput(home.resolve("redis.log").toFile())
-                    .start());
-        } catch (IOException e) {
-            Assumptions.abort(MissingTool.skip("redis-server is not installed: " + e.getMessage()));
-        }
-        return RedisAddress.parse("redis://:s3cret@127.0.0.1:" + port, null);
-    }
-
-    /** Waits for a server that is starting. */
-    private static RedisConnection connect(RedisAddress address) throws Exception {
-        for (long end = System.nanoTime() + TIMEOUT.toNanos(); ; TimeUnit.MILLISECONDS.sleep(20)) {
-            try {
-                return RedisConnection.open(address, null, TIMEOUT);
-            } catch (IOException e) {
-                if (System.nanoTime() > end) {
-                    throw e;
-                }
-            }
-        }
-    }
-
-    private static String call(RedisAddress address, String command) throws Exception {
-        try (RedisConnection redis = connect(address)) {
-            Object reply = redis.call(command.split(" ", -1));
-            return reply instanceof byte[] text ? new String(text, UTF_8) : String.valueOf(reply);
-        }
-    }
-
-    private static void await(RedisAddress address, String command, String wanted) throws Exception {
-        for (long end = System.nanoTime() + TIMEOUT.toNanos();
-                !call(address, command).contains(wanted); ) {
-            assertThat(System.nanoTime()).as(wanted).isLessThan(end);
-            TimeUnit.MILLISECONDS.sleep(20);
-        }
-    }
-
-    private static String as(String user, RedisAddress address) {
-        return "redis://" + user + ":s3cret@127.0.0.1:" + address.port();
-    }
-
-    private int importFrom(String url, String... options) {
-        List<String> line = new ArrayList<>(List.of("import", url, "--url", url(server)));
-        line.addAll(List.of(options));
-        return shell.run(line.toArray(String[]::new));
-    }
-
-    private static String url(VarveServer server) {
-        return "http://127.0.0.1:" + server.httpAddress().getPort();
-    }
-
-    private Map<String, Entry> stored() throws IOException {
-        Map<String, Entry> stored = new TreeMap<>();
-        try (VarveClient client = VarveClient.connect(url(server));
-                RangeReader reader = client.entries(RangeQuery.prefix(new byte[0]))) {
-            for (Entry entry = reader.nextEntry(); entry != null; entry = reader.nextEntry()) {
-                stored.put(new String(entry.key(), UTF_8), entry);
-            }
-        }
-        return stored;
-    }
+/** Imports from {@code redis-server} and from Varve itself. */
+class RedisImportTest extends RedisFixture {
 
     @Test
     void stringsComeWithTheirExpiry() throws Exception {
@@ -304,18 +184,6 @@ class RedisImportTest {
         assertThat(shell.err()).contains("Database 0 has a key that begins with @redis-db/", "1 refused");
     }
 
-    /** Returns the strings of a reply, sorted if the command has no order. */
-    private static List<String> reply(RedisConnection redis, String command) throws IOException {
-        Stream<String> strings = strings(redis.call(command.split(" ", -1)));
-        return (command.matches("[HS].*") ? strings.sorted() : strings).toList();
-    }
-
-    private static Stream<String> strings(@Nullable Object reply) {
-        return reply instanceof List<?> list
-                ? list.stream().flatMap(RedisImportTest::strings)
-                : Stream.of(reply instanceof byte[] bytes ? new String(bytes, ISO_8859_1) : String.valueOf(reply));
-    }
-
     @Test
     void collectionsThatChangeBetweenTwoPiecesAreNamedOrDropped() throws Exception {
         RedisAddress address = startRedis();
@@ -361,24 +229,6 @@ class RedisImportTest {
         assertThat(shell.err()).contains("Imported 1 entries", "1 ReJSON-RL, such as 'doc'");
         assertThat(shell.run("export", "-", "--url", url(server))).isEqualTo(ExitCode.OK);
         assertThat(shell.out().replace('"', '\'')).contains("'items':[['f','v','4000000000000'],['g','v']]");
-    }
-
-    /** Answers the commands of one connection by their first two words. */
-    private static void answer(ServerSocket listener, Map<String, String> replies) {
-        try (Socket socket = listener.accept()) {
-            BufferedReader in = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
-            for (String line = in.readLine(); line != null; line = in.readLine()) {
-                List<String> words = new ArrayList<>();
-                for (int left = Integer.parseInt(line.substring(1)); left > 0; left--) {
-                    in.readLine();
-                    words.add(in.readLine());
-                }
-                String command = String.join(" ", words.subList(0, Math.min(2, words.size())));
-                socket.getOutputStream().write((replies.getOrDefault(command, "-ERR no") + "\r\n").getBytes(UTF_8));
-            }
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
     }
 
     @Test

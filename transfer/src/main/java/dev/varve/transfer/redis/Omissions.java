@@ -1,13 +1,14 @@
 package dev.varve.transfer.redis;
 
 import dev.varve.client.Keys;
+import dev.varve.transfer.Wording;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** Counts what an import from Redis could not bring, and names some of the keys. */
+/** Counts what an import from Redis, or an export to it, could not bring, and names some of the keys. */
 public final class Omissions {
 
     private static final int NAMED_MAX = 5;
@@ -21,7 +22,15 @@ public final class Omissions {
         /** The key got another type, or lost a group, or is a list that changed between two pieces. */
         CHANGED,
         /** Redis does not tell when the fields of a hash expire. */
-        FIELD_EXPIRY
+        FIELD_EXPIRY,
+        /** The target cannot let the fields of a hash expire. */
+        OLD_TARGET,
+        /** The target has no functions. The key is the name of a library. */
+        LIBRARY,
+        /** The address of the target names one database, and the key is in another. */
+        OTHER_DATABASE,
+        /** A large stream has pending entries that were deleted from it. */
+        PENDING
     }
 
     private final Map<Reason, Long> counts = new EnumMap<>(Reason.class);
@@ -62,6 +71,19 @@ public final class Omissions {
                         case FIELD_EXPIRY ->
                             "Redis refused HPEXPIRETIME, so the fields of these hashes do not expire: " + keys
                                     + " Allow that command, and import them again.";
+                        case OLD_TARGET ->
+                            "This Redis is too old for fields that expire, so the fields of these hashes stay for ever: "
+                                    + keys + " Export to Redis 7.4, Valkey 9 or later.";
+                        case LIBRARY ->
+                            "This Redis is too old for functions, so it lacks "
+                                    + Wording.count(counts.getOrDefault(reason, 0L), "library", "libraries") + such
+                                    + " Export to Redis 7.0 or later.";
+                        case OTHER_DATABASE ->
+                            "Left out, because they are not in database 0: " + keys
+                                    + " To export all databases, remove the number from the address.";
+                        case PENDING ->
+                            "These large streams lack the pending entries that name deleted entries: " + keys
+                                    + " No data is lost. XAUTOCLAIM removes such pending entries in Varve too.";
                     });
         });
         return findings;

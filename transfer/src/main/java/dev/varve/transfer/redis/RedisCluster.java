@@ -1,9 +1,11 @@
 package dev.varve.transfer.redis;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.transfer.TransferException;
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -93,6 +95,35 @@ record RedisCluster(Map<RedisAddress, List<String>> masters) {
         }
     }
 
+    /** Returns the master of each slot. */
+    List<RedisAddress> mastersBySlot() {
+        RedisAddress[] bySlot = new RedisAddress[SLOTS];
+        masters.forEach((master, ranges) -> {
+            for (String range : ranges) {
+                String[] bounds = range.split("-", -1);
+                Arrays.fill(
+                        bySlot, Integer.parseInt(bounds[0]), Integer.parseInt(bounds[bounds.length - 1]) + 1, master);
+            }
+        });
+        return List.of(bySlot);
+    }
+
+    /** Returns the hash slot of a key: the CRC-16/XMODEM of the key, or of its first part in braces if not empty. */
+    public static int slot(byte[] key) {
+        String text = new String(key, ISO_8859_1);
+        int open = text.indexOf('{');
+        int close = open < 0 ? -1 : text.indexOf('}', open);
+        boolean hasTag = close > open + 1;
+        int crc = 0;
+        for (int i = hasTag ? open + 1 : 0; i < (hasTag ? close : key.length); i++) {
+            crc ^= (key[i] & 0xff) << Byte.SIZE;
+            for (int bit = 0; bit < Byte.SIZE; bit++) {
+                crc = (crc << 1) ^ ((crc & 0x8000) == 0 ? 0 : 0x1021);
+            }
+        }
+        return crc & (SLOTS - 1);
+    }
+
     private static List<Node> nodes(RedisConnection redis) throws IOException {
         String text = redis.call("CLUSTER", "NODES") instanceof byte[] bytes ? new String(bytes, UTF_8) : "";
         return text.lines().map(Node::parse).toList();
@@ -100,6 +131,6 @@ record RedisCluster(Map<RedisAddress, List<String>> masters) {
 
     private static TransferException moving(RedisAddress node) {
         return new TransferException("The Redis Cluster is moving slots to or from " + node
-                + ", so import could miss keys. Repeat it when the resharding or failover is complete.");
+                + ", so keys could be missed. Repeat the command when the resharding or failover is complete.");
     }
 }

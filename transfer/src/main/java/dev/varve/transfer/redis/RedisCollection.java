@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.transfer.TransferException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -82,6 +83,16 @@ abstract class RedisCollection {
 
     static @Nullable Object at(List<?> reply, int index) {
         return index < reply.size() ? reply.get(index) : null;
+    }
+
+    /** Returns a value of a reply in which names and values alternate, or null. */
+    static @Nullable Object field(List<?> pairs, String name) {
+        for (int i = 0; i + 1 < pairs.size(); i += 2) {
+            if (pairs.get(i) instanceof byte[] found && Arrays.equals(found, name.getBytes(UTF_8))) {
+                return pairs.get(i + 1);
+            }
+        }
+        return null;
     }
 
     final <T> T as(Class<T> form, @Nullable Object reply) {

@@ -38,7 +38,12 @@ public final class RedisConnection implements AutoCloseable {
     private final OutputStream out;
 
     /** An error that Redis replied, such as {@code WRONGTYPE ...}. */
-    record Refusal(String message) {
+    public record Refusal(String message) {
+        /** Whether the server does not have the command. */
+        public boolean isUnknownCommand() {
+            return message.startsWith("ERR unknown command");
+        }
+
         /** Whether the user may send the command, but not with this key. */
         boolean isAboutKey() {
             return message.startsWith("NOPERM") && message.contains(" to access ");
@@ -148,8 +153,7 @@ public final class RedisConnection implements AutoCloseable {
     }
 
     /** Sends a command and returns its reply, which may be a {@link Refusal}. */
-    @Nullable
-    Object ask(String... command) throws IOException {
+    public @Nullable Object ask(String... command) throws IOException {
         byte[][] arguments = new byte[command.length][];
         for (int i = 0; i < command.length; i++) {
             arguments[i] = command[i].getBytes(UTF_8);

@@ -52,6 +52,17 @@ record RedisInfo(RedisAddress address, Map<String, String> fields) {
         return has("cluster_enabled", "1") || has("mode", "cluster");
     }
 
+    /** Whether the server is a replica. {@code HELLO} and {@code INFO} have different words for that. */
+    boolean isReplica() {
+        return has("role", "replica") || has("role", "slave");
+    }
+
+    /** Returns a count; 0 if the server does not tell it. */
+    long number(String name) {
+        String value = fields.getOrDefault(name, "");
+        return value.matches("[0-9]{1,18}") ? Long.parseLong(value) : 0;
+    }
+
     /** Whether the same process has answered both times. Varve has no ID of its process, but checks its cursors. */
     boolean isSameProcess(RedisInfo earlier) {
         String id = fields.getOrDefault("run_id", "");

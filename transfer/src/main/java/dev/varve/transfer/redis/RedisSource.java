@@ -121,7 +121,7 @@ public final class RedisSource implements Source {
         this.wait = wait;
         this.ticker = ticker;
         this.say = say;
-        this.redis = connect(address);
+        this.redis = connect(connector, address);
         try {
             info = RedisInfo.of(redis, address);
             cluster = info.isInCluster() ? RedisCluster.of(redis, address) : null;
@@ -165,7 +165,8 @@ public final class RedisSource implements Source {
         return numbers.tailSet(1).stream().map(node::withDatabase).toList();
     }
 
-    private RedisConnection connect(RedisAddress node) {
+    /** Connects, or throws a {@link TransferException} that says why it cannot. */
+    public static RedisConnection connect(Connector connector, RedisAddress node) {
         try {
             return connector.connect(node);
         } catch (IOException e) {
@@ -178,7 +179,7 @@ public final class RedisSource implements Source {
         try {
             if (!node.equals(info.address())) {
                 redis.close();
-                redis = connect(node);
+                redis = connect(connector, node);
                 info = RedisInfo.of(redis, node);
             }
             requireAllKeys(info);
@@ -209,11 +210,11 @@ public final class RedisSource implements Source {
         now.requireData();
     }
 
-    private static TransferException unreachable(RedisAddress node, IOException cause) {
+    static TransferException unreachable(RedisAddress node, IOException cause) {
         return new TransferException("Cannot connect to " + node + ": " + describe(cause) + ".", cause);
     }
 
-    private static String describe(IOException e) {
+    static String describe(IOException e) {
         return switch (e) {
             case UnknownHostException _ -> "the host is unknown";
             case RedisConnection.HandshakeRejectedException _ ->

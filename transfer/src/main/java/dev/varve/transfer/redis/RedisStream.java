@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.varve.storage.io.Environment;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -142,14 +141,5 @@ final class RedisStream extends RedisCollection {
 
     private static long number(List<?> pairs, String name, long otherwise) {
         return field(pairs, name) instanceof Long number ? number : otherwise;
-    }
-
-    private static @Nullable Object field(List<?> pairs, String name) {
-        for (int i = 0; i + 1 < pairs.size(); i += 2) {
-            if (pairs.get(i) instanceof byte[] found && Arrays.equals(found, name.getBytes(UTF_8))) {
-                return pairs.get(i + 1);
-            }
-        }
-        return null;
     }
 }

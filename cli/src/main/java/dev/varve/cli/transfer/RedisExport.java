@@ -1,0 +1,95 @@
+package dev.varve.cli.transfer;
+
+import dev.varve.cli.ConnectionOptions;
+import dev.varve.cli.Console;
+import dev.varve.cli.Failure;
+import dev.varve.client.RangeQuery;
+import dev.varve.client.VarveClient;
+import dev.varve.client.VarveException;
+import dev.varve.transfer.Meter;
+import dev.varve.transfer.TransferException;
+import dev.varve.transfer.Wording;
+import dev.varve.transfer.redis.RedisAddress;
+import dev.varve.transfer.redis.RedisConnection;
+import dev.varve.transfer.redis.RedisFunctions;
+import dev.varve.transfer.redis.RedisKey;
+import dev.varve.transfer.redis.RedisSink;
+import dev.varve.transfer.redis.RedisTarget;
+import java.io.IOException;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Mixin;
+
+/** The options of an export to Redis, and its preparation. */
+final class RedisExport {
+
+    @Mixin
+    private RespOption resp = new RespOption();
+
+    @Mixin
+    private RedisTlsOptions tls = new RedisTlsOptions();
+
+    boolean isGiven() {
+        return resp.isGiven() || tls.isGiven();
+    }
+
+    /** Returns the number of keys for the progress bar; -1 if nobody sees it, or the count fails. */
+    static long count(Console console, VarveClient client, RangeQuery range) {
+        try {
+            return console.terminal() ? client.countWithTypes(range) : -1;
+        } catch (VarveException e) {
+            return -1;
+        }
+    }
+
+    /**
+     * Reads the functions, and checks Redis. Nothing is written yet.
+     *
+     * @param prefix that of the keys which the sink will get
+     * @param overwrite whether Redis may have keys
+     */
+    RedisSink open(RedisAddress address, ConnectionOptions connection, byte[] prefix, boolean overwrite, Meter keys)
+            throws IOException {
+        Map<String, byte[]> libraries = libraries(connection);
+        RedisTarget target = new RedisTarget(address, tls.connector(address, connection));
+        try {
+            if (!overwrite) {
+                target.requireEmpty(onlyDatabase(address, prefix));
+            }
+            return new RedisSink(target, libraries, keys);
+        } catch (RuntimeException e) {
+            target.close();
+            throw e;
+        }
+    }
+
+    private Map<String, byte[]> libraries(ConnectionOptions connection) throws IOException {
+        if (!resp.isGiven()) {
+            return Map.of();
+        }
+        try (RedisConnection varve = resp.connect(connection)) {
+            return RedisFunctions.list(varve);
+        } catch (TransferException e) {
+            throw new Failure(e.getMessage() + " Leave out --resp to export only the keys.", e);
+        }
+    }
+
+    /** Returns the database of Redis that gets all keys with a prefix; null if they can go into several. */
+    private static @Nullable Integer onlyDatabase(RedisAddress address, byte[] prefix) {
+        int database = address.database() != 0
+                ? address.database()
+                : RedisKey.of(prefix).database();
+        return database == 0 && (prefix.length == 0 || prefix[0] == '@') ? null : database;
+    }
+
+    /** Says what became of the functions, and what Redis lacks. Returns whether it lacks nothing. */
+    boolean report(Console console, RedisSink sink) {
+        if (!resp.isGiven()) {
+            console.say("Functions were not exported. If you use any, add --resp with the Redis port of Varve.");
+        } else if (sink.libraries() > 0) {
+            console.say("Loaded " + Wording.count(sink.libraries(), "library", "libraries") + " of functions.");
+        }
+        sink.omissions().findings().forEach(console::say);
+        return sink.omissions().isEmpty();
+    }
+}

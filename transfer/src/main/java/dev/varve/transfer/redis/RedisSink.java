@@ -1,0 +1,209 @@
+package dev.varve.transfer.redis;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import dev.varve.client.CollectionPart;
+import dev.varve.client.Entry;
+import dev.varve.transfer.Meter;
+import dev.varve.transfer.TransferException;
+import dev.varve.transfer.exporter.Sink;
+import dev.varve.transfer.redis.Omissions.Reason;
+import dev.varve.transfer.redis.RedisTarget.Feature;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Writes keys into Redis, by ordinary commands: one for each part of a collection. A collection gets its time to live
+ * after its last part, so that it cannot expire between two parts and leave a rest that never does.
+ */
+public final class RedisSink implements Sink {
+
+    private final RedisTarget target;
+    private final Map<String, byte[]> libraries;
+    private final Meter keys;
+    private final Omissions omissions = new Omissions();
+
+    /** The collection of which more parts may follow, or null. */
+    private @Nullable Open open;
+
+    private static final class Open {
+        final byte[] stored;
+        final RedisKey key;
+
+        @Nullable
+        Duration ttl;
+
+        @Nullable
+        StreamExport stream;
+
+        boolean lacksDeadlines;
+
+        Open(byte[] stored, RedisKey key) {
+            this.stored = stored;
+            this.key = key;
+        }
+    }
+
+    /**
+     * Writes nothing yet.
+     *
+     * @param libraries the code of the functions by the names of their libraries; they are loaded last
+     * @param keys counts the keys
+     */
+    public RedisSink(RedisTarget target, Map<String, byte[]> libraries, Meter keys) {
+        this.target = target;
+        this.libraries = libraries;
+        this.keys = keys;
+    }
+
+    /** Returns where a key of Varve goes, or null if it is left out. */
+    private @Nullable RedisKey place(byte[] stored) {
+        keys.step(1);
+        RedisKey key = RedisKey.of(stored);
+        int named = target.address().database();
+        if (RedisKey.isState(stored)) {
+            return null;
+        } else if (named == 0) {
+            return key;
+        } else if (key.database() == 0) {
+            return new RedisKey(named, stored);
+        }
+        omissions.add(Reason.OTHER_DATABASE, stored);
+        return null;
+    }
+
+    @Override
+    public @Nullable String write(Entry entry) {
+        endCollection();
+        RedisKey key = place(entry.key());
+        Duration ttl = entry.ttl();
+        if (key != null && ttl == null) {
+            target.send(key, "SET", key.name(), entry.value());
+        } else if (key != null && ttl != null) {
+            target.send(key, "SET", key.name(), entry.value(), "PX", ttl.toMillis());
+        }
+        return null;
+    }
+
+    @Override
+    public void write(CollectionPart part) {
+        if (part.part() == 0) {
+            begin(part.key());
+        }
+        Open collection = open;
+        if (collection == null) {
+            return;
+        }
+        collection.ttl = part.ttl();
+        if (part.type().equals("stream")) {
+            if (collection.stream == null) {
+                collection.stream =
+                        new StreamExport(target, collection.key, () -> omissions.add(Reason.PENDING, part.key()));
+            }
+            collection.stream.add(part.items());
+        } else if (!part.items().isEmpty()) {
+            add(collection, part);
+        }
+    }
+
+    private void begin(byte[] stored) {
+        RedisKey key;
+        if (open != null && Arrays.equals(open.stored, stored)) {
+            key = open.key; // It comes again after an outage, so what is still held of it is dropped.
+        } else {
+            endCollection();
+            key = place(stored);
+        }
+        if (key != null) {
+            open = new Open(stored, key);
+            target.send(key, "DEL", key.name());
+        }
+    }
+
+    private void add(Open collection, CollectionPart part) {
+        RedisKey key = collection.key;
+        String command = switch (part.type()) {
+            case "hash" -> "HSET";
+            case "set" -> "SADD";
+            case "list" -> "RPUSH";
+            case "zset" -> "ZADD";
+            default ->
+                throw new TransferException(
+                        "The key " + key + " has the unknown type " + part.type() + ". Use a newer version of varve.");
+        };
+        List<Object> words = new ArrayList<>(List.of(command, key.name()));
+        for (List<byte[]> item : part.items()) {
+            words.addAll(command.equals("ZADD") ? item.reversed() : item.subList(0, Math.min(2, item.size())));
+        }
+        target.send(key, words.toArray());
+        for (List<byte[]> item : part.items()) {
+            if (item.size() > 2 && target.has(Feature.FIELD_DEADLINES)) {
+                target.send(key, "HPEXPIREAT", key.name(), item.getLast(), "FIELDS", 1, item.getFirst());
+            } else if (item.size() > 2) {
+                collection.lacksDeadlines = true;
+            }
+        }
+    }
+
+    private void endCollection() {
+        Open collection = open;
+        open = null;
+        if (collection == null) {
+            return;
+        }
+        if (collection.stream != null) {
+            collection.stream.end();
+        }
+        if (collection.ttl != null) {
+            target.send(collection.key, "PEXPIRE", collection.key.name(), collection.ttl.toMillis());
+        }
+        if (collection.lacksDeadlines) {
+            omissions.add(Reason.OLD_TARGET, collection.stored);
+        }
+    }
+
+    @Override
+    public void finish() {
+        endCollection();
+        if (target.has(Feature.FUNCTIONS)) {
+            target.load(libraries.values());
+        } else {
+            libraries.keySet().forEach(name -> omissions.add(Reason.LIBRARY, name.getBytes(ISO_8859_1)));
+        }
+        target.finish();
+    }
+
+    /** Returns how many libraries {@link #finish} loads. */
+    public int libraries() {
+        return target.has(Feature.FUNCTIONS) ? libraries.size() : 0;
+    }
+
+    /** Returns what Redis has not got. It is complete after {@link #finish}. */
+    public Omissions omissions() {
+        return omissions;
+    }
+
+    @Override
+    public boolean keepsCollections() {
+        return true;
+    }
+
+    @Override
+    public boolean keepsTtl() {
+        return true;
+    }
+
+    @Override
+    public boolean keepsParts() {
+        return false;
+    }
+
+    @Override
+    public void close() {
+        target.close();
+    }
+}

@@ -1,0 +1,201 @@
+package dev.varve.transfer.redis;
+
+import dev.varve.redis.Database;
+import dev.varve.transfer.TransferException;
+import dev.varve.transfer.Wording;
+import dev.varve.transfer.redis.RedisConnection.Refusal;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.EnumSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The Redis, or the masters of the Redis Cluster, that an export writes to. Every failure is a
+ * {@link TransferException}. For one thread.
+ */
+public final class RedisTarget implements AutoCloseable {
+
+    private static final int UNANSWERED_COMMANDS_MAX = 1000;
+    private static final int UNANSWERED_BYTES_MAX = 1 << 20;
+
+    /** What not every Redis has. A command of the same release shows it, whatever version a server claims. */
+    enum Feature {
+        /** Redis 5.0. */
+        STREAMS("XADD"),
+        /** Redis 6.2: {@code XGROUP CREATECONSUMER}. */
+        IDLE_CONSUMERS("XAUTOCLAIM"),
+        /** Redis 7.0: the counts of added and read entries. */
+        STREAM_COUNTERS("EXPIRETIME"),
+        /** Redis 7.0. */
+        FUNCTIONS("FCALL"),
+        /** Redis 7.4 and Valkey 9. */
+        FIELD_DEADLINES("HPEXPIREAT");
+
+        private final String command;
+
+        Feature(String command) {
+            this.command = command;
+        }
+    }
+
+    private interface Work {
+        void on(RedisPipeline node) throws IOException;
+    }
+
+    private final RedisAddress address;
+    private final Map<RedisAddress, RedisPipeline> nodes = new LinkedHashMap<>();
+    private final Set<Feature> features = EnumSet.allOf(Feature.class);
+
+    /** The master of each hash slot; only one address for a single server. */
+    private final List<RedisAddress> masters;
+
+    private final long evictedBefore;
+    private int unansweredCommands;
+    private long unansweredBytes;
+
+    /** Connects, and checks that each server takes writes and is new enough. */
+    public RedisTarget(RedisAddress address, RedisSource.Connector connector) {
+        this.address = address;
+        try {
+            masters = findMasters(connector);
+            for (RedisAddress master : masters.stream().distinct().toList()) {
+                nodes.put(master, new RedisPipeline(master, RedisSource.connect(connector, master)));
+            }
+            onEach(this::examine);
+            evictedBefore = evictedKeys();
+        } catch (RuntimeException e) {
+            close();
+            throw e;
+        }
+    }
+
+    private List<RedisAddress> findMasters(RedisSource.Connector connector) {
+        try (RedisConnection redis = RedisSource.connect(connector, address)) {
+            if (redis.ask("PING") instanceof Refusal refusal
+                    && !refusal.message().startsWith("NOPERM")) {
+                throw RedisConnection.refused(refusal);
+            }
+            return RedisInfo.of(redis, address).isInCluster()
+                    ? RedisCluster.of(redis, address).mastersBySlot()
+                    : List.of(address);
+        } catch (IOException e) {
+            throw RedisSource.unreachable(address, e);
+        }
+    }
+
+    private void examine(RedisPipeline node) throws IOException {
+        if (RedisInfo.of(node.connection(), node.address()).isReplica()) {
+            throw new TransferException(node.address() + " is a replica, so it is read-only. Export to its master, or"
+                    + " make it a master with REPLICAOF NO ONE.");
+        }
+        for (Feature feature : Feature.values()) {
+            // Without its arguments, a command does nothing.
+            if (node.connection().ask(feature.command) instanceof Refusal refusal && refusal.isUnknownCommand()) {
+                features.remove(feature);
+            }
+        }
+        if (!has(Feature.STREAMS)) {
+            throw new TransferException(
+                    node.address() + " is too old: it has no streams. Export to Redis 5.0 or later.");
+        }
+    }
+
+    public RedisAddress address() {
+        return address;
+    }
+
+    boolean has(Feature feature) {
+        return features.contains(feature);
+    }
+
+    /**
+     * Fails if Redis has keys already.
+     *
+     * @param database the only one that will be written; null for any
+     */
+    public void requireEmpty(@Nullable Integer database) {
+        List<Integer> numbers = database != null
+                ? List.of(database)
+                : IntStream.range(0, Database.COUNT).boxed().toList();
+        onEach(node -> {
+            for (int number : numbers) {
+                if (node.select(number) != null) {
+                    break; // No write can reach it either.
+                }
+                Object size = node.connection().ask("DBSIZE");
+                if (!(size instanceof Long keys)) {
+                    throw new TransferException(node.address() + " refuses DBSIZE, which shows whether it is empty."
+                            + " Allow that command, or use --overwrite.");
+                } else if (keys > 0) {
+                    throw new TransferException(node.address().withDatabase(number) + " is not empty: it has "
+                            + Wording.count(keys, "key") + ". Keys that were deleted in Varve would stay there. Empty"
+                            + " it first, or use --overwrite to replace keys and keep the others.");
+                }
+            }
+        });
+    }
+
+    /** Sends a command about a key. An error is thrown by a later call. */
+    void send(RedisKey key, Object... words) {
+        send(key, RedisCollection.strings(words), _ -> {});
+    }
+
+    /** @param reader gets the reply during a later call */
+    void send(RedisKey key, byte[][] command, Consumer<@Nullable Object> reader) {
+        RedisAddress master = masters.get(masters.size() == 1 ? 0 : RedisCluster.slot(key.name()));
+        on(Objects.requireNonNull(nodes.get(master)), node -> node.send(key, command, reader));
+        for (byte[] word : command) {
+            unansweredBytes += word.length;
+        }
+        if (++unansweredCommands == UNANSWERED_COMMANDS_MAX || unansweredBytes > UNANSWERED_BYTES_MAX) {
+            onEach(RedisPipeline::drain);
+            unansweredCommands = 0;
+            unansweredBytes = 0;
+        }
+    }
+
+    /** Loads libraries on each master. */
+    void load(Collection<byte[]> libraries) {
+        onEach(node -> RedisFunctions.load(node.connection(), libraries));
+    }
+
+    /** Reads the last replies. Fails if Redis has made room by evicting keys, which no reply shows. */
+    void finish() {
+        long evicted = evictedKeys() - evictedBefore;
+        if (evicted > 0) {
+            throw new TransferException(address + " is full, and has evicted " + Wording.count(evicted, "key")
+                    + " during the export. Raise its maxmemory, or export fewer keys with --prefix.");
+        }
+    }
+
+    private long evictedKeys() {
+        long[] sum = {0};
+        onEach(node -> sum[0] += RedisInfo.of(node.connection(), node.address()).number("evicted_keys"));
+        return sum[0];
+    }
+
+    private void onEach(Work work) {
+        nodes.values().forEach(node -> on(node, work));
+    }
+
+    private static void on(RedisPipeline node, Work work) {
+        try {
+            work.on(node);
+        } catch (IOException e) {
+            throw new TransferException(
+                    "The connection to " + node.address() + " is broken: " + RedisSource.describe(e) + ".", e);
+        }
+    }
+
+    @Override
+    public void close() {
+        nodes.values().forEach(RedisPipeline::close);
+    }
+}
