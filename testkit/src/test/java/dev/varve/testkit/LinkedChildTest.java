@@ -101,6 +101,43 @@ class LinkedChildTest {
     }
 
     @Test
+    void parentAndChildFreeAllFilesThatTheyShare() throws IOException {
+        byte[] value = new byte[10_000];
+        random.nextBytes(value);
+        byte[] boundary = {70}; // The parent's files stay below 1.4 times its data for most of the way.
+        try (MemberStore parent = MemberStore.open(machine, DATA)) {
+            parent.write(
+                    RecordType.CONFIGURATION,
+                    voters(parent.store().nodeId()).toFrame().payload(),
+                    TERM);
+            for (int i = 0; i < 400; i++) {
+                parent.write(new WriteBatch().put(new byte[] {(byte) (i * 61 % 100), (byte) (i / 100)}, value), TERM);
+            }
+            parent.write(
+                    RecordType.WRITES,
+                    new SplitMark(CHILD, null).addTo(new FrameEncoder(0)).payload(),
+                    TERM);
+            parent.state().linkChild(shards);
+            try (MemberStore child = MemberStore.open(machine, shards.path(CHILD))) {
+                trim(parent, KeyRange.atLeast(boundary));
+                trim(child, new KeyRange(null, boundary));
+
+                assertThat(parent.contents()).hasSize(280);
+                assertThat(child.contents()).hasSize(120);
+                assertThat(parent.store().stats().fileBytes()).isLessThan(300L * value.length);
+                assertThat(child.store().stats().fileBytes()).isLessThan(130L * value.length);
+            }
+        }
+    }
+
+    private static void trim(MemberStore member, KeyRange foreign) throws IOException {
+        member.write(new WriteBatch().deleteRange(foreign), TERM);
+        member.state().log().truncatePrefix(member.state().appliedIndex());
+        member.state().flush();
+        member.state().awaitMerged();
+    }
+
+    @Test
     void theChildContinuesTheParentAndNeitherChangesASharedFile() throws IOException {
         Map<Path, byte[]> shared = new HashMap<>();
         List<Path> linked = new ArrayList<>();

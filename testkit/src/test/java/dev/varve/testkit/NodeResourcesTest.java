@@ -345,6 +345,20 @@ class NodeResourcesTest {
     }
 
     @Test
+    void aSmallSharedDiskHoldsFilesForABackupUntilItIsNearlyFull() throws IOException {
+        files.setCapacityBytes(16 << 20);
+        Store root = open(0);
+        assertThatThrownBy(() -> root.state().hold("backup", true)).hasMessageContaining("less than 128 MiB");
+
+        Store shard = open(1);
+        open(2);
+        shard.state().hold("backup", true).close();
+
+        fill(shard, 0);
+        assertThatThrownBy(() -> shard.state().hold("backup", true)).hasMessageContaining("less than 1 MiB");
+    }
+
+    @Test
     void aGreedyStoreLeavesTheOthersTheirDeletesAndTheRootItsRows() throws IOException {
         int capacityBytes = 16 << 20;
         files.setCapacityBytes(capacityBytes);

@@ -131,8 +131,9 @@ public final class LeaderTransfer {
         if (!may || now - notBeforeNanos < 0) {
             return;
         }
-        long room = store.needsSpace() ? 0 : store.logRoom();
-        if (room < LEAST_ROOM_BYTES) {
+        long room = store.needsSpace() ? 0 : LogSpace.reportedRoom(store);
+        // The part of one shard among many is small long before the disk is full.
+        if (room == 0 || (room < LEAST_ROOM_BYTES && store.state().log().space().isFillingUp())) {
             move(statuses.successor(voters, ROOM_FACTOR * room), "the disk of this node is nearly full");
         } else if (statuses.isReachedByNone(voters)) {
             move(statuses.successor(voters), "the other nodes cannot connect to this one. Check its --raft port");

@@ -98,6 +98,19 @@ public final class LogSpace implements RaftProposer.Admission {
         this.rooms = rooms;
     }
 
+    /**
+     * Returns the space for log that a node reports for one of its stores. Many stores on a small disk have smaller
+     * reserves than the leader keeps. Such a reserve is reported as a whole one, so that puts can use all other space.
+     */
+    public static long reportedRoom(Store store) {
+        long room = store.logRoom();
+        if (!store.state().resources().isShared()) {
+            return room;
+        }
+        long reserve = store.state().log().space().deleteBytes();
+        return room >= reserve ? room - reserve + RESERVE_BYTES : room * RESERVE_BYTES / reserve;
+    }
+
     /** Measures how much log the disks can take now. May wait for the disk. */
     void look() {
         long before = ended.get(); // Read first: later ends may count twice, but none is missed.

@@ -190,7 +190,7 @@ final class GroupPeers {
                 progress == null ? role.hindrance().get() : progress.toString(),
                 syncs.p99Micros(),
                 options.profile().maxLevel(),
-                store.logRoom(),
+                LogSpace.reportedRoom(store),
                 lastIndex,
                 environment.wallMicros(),
                 ClusterView.BUILD,

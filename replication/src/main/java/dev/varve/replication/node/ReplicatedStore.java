@@ -161,7 +161,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 transport,
                 environment,
                 store.directory(),
-                2 * store.options().segmentBytes(),
+                () -> 2L * store.state().log().space().segmentBytes(),
                 node.fetchedBytes(),
                 loop::fetched);
         this.peers = new GroupPeers(node, store, transport, raft, fetcher, role);

@@ -28,9 +28,6 @@ public final class LogTruncation {
     /** Pause after a failed checkpoint before the next attempt. */
     private static final int RETRY_MILLIS = 10_000;
 
-    /** With space for less log than this, the disk counts as filling up. Equals two usual segments. */
-    private static final long LEAST_ROOM_BYTES = 128 << 20;
-
     private final NodeImpl node;
     private final StateMachine state;
     private final VarveLogStorage storage;
@@ -108,7 +105,7 @@ public final class LogTruncation {
      * truncates only behind the one before. Must be called regularly.
      */
     void look() {
-        if (state.log().space().room() < LEAST_ROOM_BYTES && keepsSegments()) {
+        if (state.log().space().isFillingUp() && keepsSegments()) {
             if (!state.log().archives().delaysTruncation()) { // A further checkpoint would free nothing.
                 pool.execute(this::truncate);
             }

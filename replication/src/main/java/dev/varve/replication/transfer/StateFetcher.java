@@ -28,6 +28,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -50,7 +51,7 @@ public final class StateFetcher implements AutoCloseable {
     private final RaftTransport transport;
     private final Environment environment;
     private final Path data;
-    private final int reserveBytes;
+    private final LongSupplier reserve;
     private final Consumer<IncomingState> onFetched;
     private final AtomicLong fetchedBytes;
     private final ReentrantLock lock = new ReentrantLock();
@@ -101,7 +102,7 @@ public final class StateFetcher implements AutoCloseable {
 
     /**
      * @param data the directory of the store
-     * @param reserveBytes the disk space that is left free for the log
+     * @param reserve returns the disk space that is left free for the log
      * @param fetchedBytes counts the bytes received over the network
      * @param onFetched receives a checkpoint when all its files are here; called at the end of the fetching thread
      */
@@ -110,14 +111,14 @@ public final class StateFetcher implements AutoCloseable {
             RaftTransport transport,
             Environment environment,
             Path data,
-            int reserveBytes,
+            LongSupplier reserve,
             AtomicLong fetchedBytes,
             Consumer<IncomingState> onFetched) {
         this.replica = replica;
         this.transport = transport;
         this.environment = environment;
         this.data = data;
-        this.reserveBytes = reserveBytes;
+        this.reserve = reserve;
         this.fetchedBytes = fetchedBytes;
         this.onFetched = onFetched;
     }
@@ -289,6 +290,7 @@ public final class StateFetcher implements AutoCloseable {
 
     private void requireSpace(long missing) throws IOException {
         long usable = environment.files().usableBytes(data);
+        long reserveBytes = reserve.getAsLong();
         if (usable < missing + reserveBytes) {
             throw new IoErrors.DiskFullException(String.format(
                     Locale.ROOT,

@@ -4,12 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.within;
 
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.format.SpaceClaim;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
@@ -101,6 +103,28 @@ class LogSpaceTest {
         look(1000, 20, 0);
 
         space.admit(PUT, 12 * MIB);
+    }
+
+    @Test
+    void theSmallReserveOfAShardIsReportedAsAWholeOne() {
+        SimulatedFileSystem files = new SimulatedFileSystem();
+        files.setCapacityBytes(16 * MIB);
+        Environment small = new Environment(files, Ticker.system(), InstantSource.system(), new Random(1));
+        Path root = Path.of("/small");
+        StoreOptions options = StoreOptions.defaults();
+        NodeResources node = Store.resources(root, options, small);
+        assertThat(LogSpace.reportedRoom(store)).isCloseTo(store.logRoom(), within(4L * MIB));
+
+        try (Store _ = Store.open(root, options, small, node);
+                Store shard = Store.open(root.resolve("shards/1"), options, small, node)) {
+            assertThat(shard.logRoom()).isLessThan(LogSpace.RESERVE_BYTES);
+            assertThat(LogSpace.reportedRoom(shard)).isGreaterThan(LogSpace.RESERVE_BYTES + 4 * MIB);
+
+            files.setCapacityBytes(0);
+            long whenFull = LogSpace.reportedRoom(shard);
+            files.setCapacityBytes(16 * MIB);
+            assertThat(whenFull).isLessThan(LogSpace.RESERVE_BYTES + MIB);
+        }
     }
 
     @Test

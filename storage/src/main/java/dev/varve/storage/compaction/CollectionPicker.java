@@ -30,6 +30,7 @@ import org.jspecify.annotations.Nullable;
  * when collection is behind. And large passes leave fewer overlapping runs of value segments.
  *
  * <p>A quiet store also starts a pass for compression, for key order, or for less dead space ({@link #pickAtRest}).
+ * A shard does not wait for the factor either, to free what a split has left ({@link #pickAfterSplit}).
  */
 public final class CollectionPicker {
 
@@ -74,6 +75,12 @@ public final class CollectionPicker {
 
     /** Putting scattered values in key order counts as a gain of this part of their size. */
     private static final double ORDER_GAIN = 1.0 / 4;
+
+    /** After a split, passes go on while they can free this part of the live data. */
+    private static final double SPLIT_END = 1.0 / 32;
+
+    /** A smaller table has too few blocks to estimate what range tombstones cover, and is cheap to rewrite. */
+    private static final int SMALL_TABLE_BYTES = 64 << 10;
 
     private final long leastBytes;
 
@@ -139,6 +146,58 @@ public final class CollectionPicker {
             room -= moved;
         }
         return victims;
+    }
+
+    /**
+     * The first step of a pass over the segments that a split has left. Two shards link these files, and each has
+     * deleted the other's keys. A file is freed only when both have collected it. Ordinary passes would choose opposite
+     * files, and end when they have copied much and freed little.
+     *
+     * @param levels the tables of each level; all of them may be rewritten
+     * @param inherited those of these segments that may be collected
+     * @param use the space use of the whole store
+     * @return null if the gain is too small
+     */
+    public static @Nullable CollectionStep pickAfterSplit(
+            List<List<TableInfo>> levels, List<Collectable> inherited, SpaceUse use, SpaceUse.Hiding hiding) {
+        Compaction trimmed =
+                trimmed(levels, inherited.stream().map(Collectable::id).collect(Collectors.toSet()), hiding);
+        if (trimmed != null) { // Only afterwards the tables show how much of each segment is dead.
+            return new CollectionStep(Set.of(), trimmed);
+        }
+        List<Collectable> worthwhile = inherited.stream()
+                .filter(segment -> use.dead(segment) >= LEAST_DEAD * segment.sizeBytes())
+                .sorted(Comparator.comparingLong(Collectable::id)) // The other shard has the same order.
+                .toList();
+        if (worthwhile.stream().mapToLong(use::dead).sum() < SPLIT_END * use.liveBytes()) {
+            return null;
+        }
+        double room = ROOM * use.liveBytes();
+        Set<Long> victims = new HashSet<>();
+        for (Collectable segment : worthwhile) {
+            victims.add(segment.id());
+            room -= segment.sizeBytes() - use.dead(segment);
+            if (room < 0) {
+                break;
+            }
+        }
+        return next(levels, victims, Set.of());
+    }
+
+    /** Rewrites a table that points to some segments, and of which range tombstones hide much. */
+    private static @Nullable Compaction trimmed(
+            List<List<TableInfo>> levels, Set<Long> segments, SpaceUse.Hiding hiding) {
+        for (int level = 0; level < levels.size(); level++) {
+            for (TableInfo table : levels.get(level)) {
+                double covered = SpaceUse.covering(levels, level, table, hiding).stream()
+                        .mapToDouble(upper -> table.sizeBytes() < SMALL_TABLE_BYTES ? 1 : hiding.covered(table, upper))
+                        .sum();
+                if (hiding.released(table) + covered >= LEAST_DEAD && pointsTo(table, segments)) {
+                    return level == 0 ? CompactionPicker.young(levels, Set.of()) : Compaction.rewriting(level, table);
+                }
+            }
+        }
+        return null;
     }
 
     /**

@@ -117,13 +117,19 @@ public record SpaceUse(
      * @param level the level of the table
      */
     static double hiddenShare(List<List<TableInfo>> levels, int level, TableInfo table, Hiding hiding) {
-        long regarded = hiding.regarded(table);
-        double ranges = above(levels, level).stream()
-                .filter(upper -> upper.rangeTombstones() > 0 && upper.maxRevision() > regarded && overlap(upper, table))
+        double later = laterEntries(levels, level, table, hiding.regarded(table)) / Math.max(1, table.entries());
+        double ranges = covering(levels, level, table, hiding).stream()
                 .mapToDouble(upper -> hiding.covered(table, upper))
                 .sum();
-        double later = laterEntries(levels, level, table, regarded) / Math.max(1, table.entries());
         return Math.min(1, hiding.released(table) + later + ranges);
+    }
+
+    /** The tables above a table whose range tombstones may hide entries of it. */
+    static List<TableInfo> covering(List<List<TableInfo>> levels, int level, TableInfo table, Hiding hiding) {
+        long regarded = hiding.regarded(table);
+        return above(levels, level).stream()
+                .filter(upper -> upper.rangeTombstones() > 0 && upper.maxRevision() > regarded && overlap(upper, table))
+                .toList();
     }
 
     /** Estimates how many entries above a table lie in its key range and are newer than its regarded revision. */

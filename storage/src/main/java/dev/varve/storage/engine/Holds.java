@@ -26,12 +26,6 @@ final class Holds implements AutoCloseable {
     /** For so long after a backup, a further backup finds the same cold files. */
     private static final long AFTER_BACKUP_NANOS = TimeUnit.MINUTES.toNanos(10);
 
-    /** With space for less log than this, no files are held for a backup. Equals two usual segments. */
-    private static final long LEAST_ROOM_BYTES = 128L << 20;
-
-    private static final String NO_ROOM =
-            "the disk has space for less than " + (LEAST_ROOM_BYTES >> 20) + " MiB of log";
-
     private record Hold(HeldFiles files, boolean forBackup) {}
 
     /** Makes the links of a hold. */
@@ -66,7 +60,7 @@ final class Holds implements AutoCloseable {
                 throw new IOException("the store is closed");
             }
             if (forBackup && lacksRoom()) {
-                throw new IoErrors.DiskFullException(NO_ROOM + ", and a backup would keep deleted files on it");
+                throw new IoErrors.DiskFullException(noRoom() + ", and a backup would keep deleted files on it");
             }
             Hold earlier = holds.remove(name);
             if (earlier != null) {
@@ -93,7 +87,12 @@ final class Holds implements AutoCloseable {
     }
 
     private boolean lacksRoom() {
-        return log.space().room() < LEAST_ROOM_BYTES;
+        return log.space().isFillingUp();
+    }
+
+    private String noRoom() {
+        return "the disk has space for less than " + Math.ceilDiv(log.space().leastRoomBytes(), 1 << 20)
+                + " MiB of log";
     }
 
     /** Ends the holds of backups that are unused or fill the disk. To be called about once a second. */
@@ -120,7 +119,7 @@ final class Holds implements AutoCloseable {
             logger.warn("cannot remove a held file: {}", e.getMessage());
         }
         if (lacksRoom()) {
-            withdraw(hold, NO_ROOM);
+            withdraw(hold, noRoom());
         }
     }
 

@@ -90,6 +90,7 @@ public final class StateMachine implements Closeable {
     private final SplitHalt halt;
     private final Holds holds;
     private final Quiet quiet;
+    private final IdleFlush idleFlush;
     private volatile long settledRevision;
     private volatile boolean closed;
     private volatile SystemChanges[] systemChanges = {};
@@ -176,7 +177,7 @@ public final class StateMachine implements Closeable {
             directory.removeLeftovers(log);
             log.keepSpare();
             Idleness idleness = new Idleness(environment.ticker(), applier::writtenRevision);
-            IdleFlush idleFlush = new IdleFlush(idleness, applier, versions, directory, log, options);
+            this.idleFlush = new IdleFlush(idleness, applier, versions, directory, log, options);
             IdleShrink idleShrink = new IdleShrink(
                     idleness, applier, versions, log, () -> lastCheckpoint().appliedIndex(), upkeep::releaseSealed);
             upkeep.start(new Background(
@@ -361,7 +362,10 @@ public final class StateMachine implements Closeable {
      * @throws IOException if the disk is full, for example. The store stays halted, and the call may be repeated
      */
     public boolean linkChild(ShardDirectories shards) throws IOException {
-        return halt.link(shards);
+        boolean has = halt.link(shards);
+        idleFlush.split();
+        upkeep.background().compactor().split();
+        return has;
     }
 
     /** Flushes everything that has been applied, and waits for that and for the memtables that are frozen meanwhile. */

@@ -109,6 +109,7 @@ final class Upkeep implements AutoCloseable {
         }
         try {
             running.editor().release();
+            running.compactor().truncated();
         } catch (IOException e) {
             logger.warn("segments that are not needed cannot be removed now: {}", e.getMessage());
         }

@@ -13,9 +13,6 @@ public final class ChangeRetention {
 
     private static final long USUAL_BYTES = 64L << 20;
 
-    /** With space for less log than this, little is kept. Equals two usual segments. */
-    private static final long LEAST_ROOM_BYTES = 128L << 20;
-
     private final long mostBytes;
     private final ArchiveRetention archives;
 
@@ -55,7 +52,7 @@ public final class ChangeRetention {
         if (mostBytes == 0) {
             return Long.MAX_VALUE;
         }
-        if (log.space().room() < LEAST_ROOM_BYTES) {
+        if (log.space().isFillingUp()) {
             long needed = archives.firstOfThoseThatKeepUp();
             return needed == Long.MAX_VALUE ? needed : Math.max(needed, log.firstOfLast(mostBytes));
         }

@@ -10,6 +10,12 @@ public final class LogSpace {
     /** Allowance for what a record contains besides its batch. */
     private static final int MARGIN_BYTES = 64 << 10;
 
+    /** With space for less log than this, a disk is filling up. Equals two usual segments. */
+    private static final long LEAST_ROOM_BYTES = 128L << 20;
+
+    /** Shards have smaller segments on a small disk. It is filling up only below this fraction (1/32) of its size. */
+    private static final int LEAST_ROOM_PARTS = 32;
+
     private final LogWriter writer;
     private final SegmentAllocator allocator;
     private final ReentrantLock appendLock;
@@ -52,6 +58,23 @@ public final class LogSpace {
      */
     public long deleteBytes() {
         return allocator.deleteBytes();
+    }
+
+    /** True if so little {@link #room} is left that no files should be kept for others. Asks the file system. */
+    public boolean isFillingUp() {
+        return room() < leastRoomBytes();
+    }
+
+    /** Returns the {@link #room} below which the disk {@linkplain #isFillingUp is filling up}. */
+    public long leastRoomBytes() {
+        SharedDisk.Division shared = allocator.division();
+        return shared == null ? LEAST_ROOM_BYTES : Math.min(LEAST_ROOM_BYTES, shared.diskBytes() / LEAST_ROOM_PARTS);
+    }
+
+    /** Returns the largest usual size of a segment. On a shared disk it depends on the number of stores. */
+    public int segmentBytes() {
+        SharedDisk.Division shared = allocator.division();
+        return shared == null ? allocator.segmentBytes() : shared.largestBytes();
     }
 
     /** True if there is no space for another segment, or soon will be none for data. Then it is time to free space. */

@@ -289,6 +289,15 @@ final class SegmentAllocator implements AutoCloseable {
         return !refused && space.room() >= PLENTY_BYTES && (shared == null || shared.commonBytes() >= PLENTY_BYTES);
     }
 
+    int segmentBytes() {
+        return segmentBytes;
+    }
+
+    /** Returns the last division of the disk, or null if the store is alone. */
+    SharedDisk.@Nullable Division division() {
+        return disk.last();
+    }
+
     /** Returns the part of the log that is reserved for deletes. */
     long deleteBytes() {
         SharedDisk.Division shared = disk.last();

@@ -30,6 +30,12 @@ public final class SharedDisk {
     /** All reserves for deletes together take at most this fraction of the disk, and so does the root's. */
     private static final int RESERVE_PARTS = 16;
 
+    /**
+     * A store's segments are sized as if its part of the disk were so many times smaller. Each store has two segments
+     * that are allocated and not yet full. All of these then take at most a 32nd of the disk.
+     */
+    private static final int SEGMENT_DIVISOR = 8;
+
     private static final int LOG_BUFFER_BYTES = 256 << 10;
     private static final long SHARED_BUFFERS_BYTES = 16 << 20;
 
@@ -53,8 +59,16 @@ public final class SharedDisk {
      * @param ownBytes the store's claim
      * @param commonBytes the free space that no store claims
      * @param stores the number of stores, with the root
+     * @param diskBytes the space that all stores could have
      */
-    record Division(long workBytes, long deleteBytes, int largestBytes, long ownBytes, long commonBytes, int stores) {
+    record Division(
+            long workBytes,
+            long deleteBytes,
+            int largestBytes,
+            long ownBytes,
+            long commonBytes,
+            int stores,
+            long diskBytes) {
 
         /** Returns how much the store can allocate. */
         long roomBytes() {
@@ -214,10 +228,11 @@ public final class SharedDisk {
         Division division = new Division(
                 whole.workBytes(),
                 deleteBytes,
-                part.largest(),
+                new DiskShare(0, diskBytes / stores / SEGMENT_DIVISOR, segmentBytes).largest(),
                 claimed <= spareBytes ? ownBytes : ownBytes * spareBytes / claimed,
                 Math.max(0, spareBytes - claimed),
-                stores);
+                stores,
+                diskBytes);
         last = shared ? division : null;
         return division;
     }

@@ -8,6 +8,7 @@ import dev.varve.storage.compaction.MergeResult;
 import dev.varve.storage.compaction.SpaceUse;
 import dev.varve.storage.compaction.SpaceUse.Collectable;
 import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.format.FileName;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.Log;
@@ -27,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -47,7 +49,7 @@ final class Collector {
     private final VersionEditor editor;
     private final Supplier<ManifestState> manifest;
     private final ReadHorizon readers;
-    private final CollectionPicker picker;
+    private final int segmentBytes;
     private final Damages damages;
     private final Quiet quiet;
 
@@ -55,6 +57,9 @@ final class Collector {
     private Set<Long> victims = Set.of();
 
     private final Set<Long> unreadable = new HashSet<>();
+
+    /** The segments at the store's last split in this process. */
+    private Set<Long> atSplit = Set.of();
 
     /** The last report about the cold log; null if there was none since the store became quiet. */
     private @Nullable ColdLog cold;
@@ -149,7 +154,7 @@ final class Collector {
         this.readers = readers;
         this.damages = damages;
         this.quiet = quiet;
-        this.picker = new CollectionPicker(segmentBytes / LEAST_PART);
+        this.segmentBytes = segmentBytes;
     }
 
     /**
@@ -173,13 +178,15 @@ final class Collector {
         List<Collectable> segments = files.segments();
         covers.look(tables);
         int most = isScarce() ? 1 : Integer.MAX_VALUE;
+        CollectionPicker picker = new CollectionPicker(log.space().segmentBytes() / LEAST_PART);
         CollectionStep next =
                 picker.pick(tables.infos(), segments, otherBytes(segments), victims, underWay ? 0 : most, held, hiding);
         if (next != null) {
             resting &= !next.victims().isEmpty() && victims.containsAll(next.victims());
         } else if (held.isEmpty()) {
-            next = nextAtRest(tables, segments);
-            resting = next != null;
+            CollectionStep afterSplit = nextAfterSplit(tables, segments);
+            next = afterSplit != null ? afterSplit : nextAtRest(tables, segments);
+            resting = afterSplit == null && next != null;
         }
         if (next == null) {
             victims = underWay || resting ? victims : Set.of();
@@ -187,6 +194,26 @@ final class Collector {
         }
         victims = next.victims();
         return next.step();
+    }
+
+    /** A child has the files of its parent, and a moved replica those of its source. Their ids have another origin. */
+    private @Nullable CollectionStep nextAfterSplit(Levels tables, List<Collectable> segments) {
+        ManifestState state = manifest.get();
+        if (!state.isSharded() || isScarce()) {
+            return null;
+        }
+        List<Collectable> inherited = segments.stream()
+                .filter(segment -> atSplit.contains(segment.id())
+                        || FileName.origin(segment.id()) != state.identity().origin())
+                .toList();
+        return inherited.isEmpty()
+                ? null
+                : CollectionPicker.pickAfterSplit(tables.infos(), inherited, use(tables, segments), hiding);
+    }
+
+    /** Records that the present segments have keys which a split has just given away. */
+    synchronized void split() {
+        atSplit = log.segments().all().stream().map(Segment::id).collect(Collectors.toSet());
     }
 
     private @Nullable CollectionStep nextAtRest(Levels tables, List<Collectable> segments) {
@@ -229,7 +256,7 @@ final class Collector {
     /** Updates {@link #debt}. */
     synchronized void look(Supplier<Levels> current) {
         Files files = files(current, this::readable);
-        debt = picker.debt(use(files.tables(), files.segments()));
+        debt = new CollectionPicker(segmentBytes / LEAST_PART).debt(use(files.tables(), files.segments()));
     }
 
     private record Files(Levels tables, List<Collectable> segments) {}

@@ -156,6 +156,18 @@ public final class Compactor implements AutoCloseable {
         wake();
     }
 
+    /** See {@link Collector#split}. */
+    public void split() {
+        collector.split();
+    }
+
+    /** Reports that the log was truncated. Segments that a split has left may now be collected, without any flush. */
+    public void truncated() {
+        if (turns.isShared()) {
+            wake();
+        }
+    }
+
     private void wake() {
         lock.lock();
         try {

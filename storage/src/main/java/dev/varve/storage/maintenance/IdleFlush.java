@@ -13,7 +13,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Flushes memtables that are not full, for three reasons:
+ * Flushes memtables that are not full, for four reasons:
  *
  * <ul>
  * <li>Nobody has written for a second, and the memtable is at least half full. Then reads search fewer places, and
@@ -22,6 +22,8 @@ import org.jspecify.annotations.Nullable;
  * freed after a flush. This is checked when nobody has written for a second, and every minute while there are writes.
  * <li>A cursor has passed many deleted rows in the memtable, as the reader of a queue does. The flush replaces them by
  * a range tombstone, which cursors skip. This happens at most once a second.
+ * <li>The memtable has the first range tombstone since a split, which is usually its trim. Parent and child then free
+ * their shared files at the same time.
  * </ul>
  *
  * <p>Nothing is flushed if the flush cannot succeed, or could take space that writes will need. Used by one thread.
@@ -70,6 +72,9 @@ public final class IdleFlush {
     /** The earliest time of the next flush for cursors. */
     private long slowNanos;
 
+    /** True until the first range tombstone after a split. Any shard that is opened may be a new child. */
+    private volatile boolean awaitsTrim;
+
     /** The state on which the number of hidden bytes depends. */
     private record Asked(Memtable memtable, int entries, int rangeTombstones, Levels tables) {
 
@@ -95,6 +100,7 @@ public final class IdleFlush {
         this.versions = versions;
         this.directory = directory;
         this.log = log;
+        this.awaitsTrim = directory.manifest().state().isSharded();
         this.slowNanos = directory.environment().ticker().nanos();
         this.leastUsableBytes = options.memtableBytes() + 2L * options.segmentBytes();
         this.leastHiddenBytes = Math.min(LEAST_HIDDEN_BYTES, options.segmentBytes() / LEAST_SEGMENT_DIVISOR);
@@ -107,9 +113,26 @@ public final class IdleFlush {
             return;
         }
         boolean wanted = idle && applier.fill() >= LEAST_FILL && !log.space().diskFull() && hasSpace(leastUsableBytes);
-        if (wanted || slowsCursors() || hidesMuch(idle)) {
+        if (wanted || hasTrim() || slowsCursors() || hidesMuch(idle)) {
             applier.freezeUnlessOneWaits();
         }
+    }
+
+    /** Records a split. Any thread may call it. */
+    public void split() {
+        awaitsTrim = true;
+    }
+
+    private boolean hasTrim() {
+        Version version = versions.current();
+        boolean due = awaitsTrim
+                && version.active().rangeTombstones().count() > 0
+                && version.frozen().isEmpty()
+                && hasSpace(version.active().usedBytes());
+        if (due) {
+            awaitsTrim = false;
+        }
+        return due;
     }
 
     private boolean slowsCursors() {

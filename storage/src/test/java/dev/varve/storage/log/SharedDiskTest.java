@@ -80,6 +80,13 @@ class SharedDiskTest {
     }
 
     @Test
+    void theOpenSegmentsOfAllStoresTakeLittleOfASmallDisk() {
+        assertThat(shard.divide(500 * MIB, 1024 * MIB, SEGMENT_BYTES).largestBytes())
+                .isEqualTo(4 * MIB);
+        assertThat(divide(shard, 50_000 * MIB).largestBytes()).isEqualTo(SEGMENT_BYTES);
+    }
+
+    @Test
     void linkedFilesDoNotMakeTheDiskLookLarger() {
         shards.forEach(each -> each.stores(100 * MIB));
 
