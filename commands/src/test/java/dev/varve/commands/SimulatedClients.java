@@ -50,6 +50,9 @@ final class SimulatedClients {
 
     static final List<String> SHARED = List.of("a", "b#", "c", "d", "e#", "f", "g", "h#", "i", "j");
 
+    /** Exactly one of these keys exists. The lists of writers could not show a delete. */
+    private static final List<String> PLACES = List.of("c*", "i*");
+
     private static final long READ_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     final List<Transaction> history = new ArrayList<>();
@@ -57,10 +60,14 @@ final class SimulatedClients {
     /** The commands that have no answer yet. */
     int open;
 
+    /** The reads that have succeeded in two rounds. */
+    int readsWithoutLocks;
+
     private final SimulatedShards cluster;
     private final RandomGenerator random;
     private final SimulatedShards.Node node;
     private final ReadLocks readLocks;
+    private final SimulatedRounds rounds;
 
     /** The keys that expire, by the time of the simulation at which they do. */
     private final TreeMap<Long, String> expiring = new TreeMap<>();
@@ -75,6 +82,7 @@ final class SimulatedClients {
         this.random = cluster.random;
         this.node = cluster.new Node();
         this.readLocks = new ReadLocks(node, 1, LockMemory.ofHeap(Long.MAX_VALUE));
+        this.rounds = new SimulatedRounds(cluster);
     }
 
     private <T> T any(List<T> choices) {
@@ -285,6 +293,47 @@ final class SimulatedClients {
         });
     }
 
+    // ---- Deletes ----
+
+    /** Moves the token to its other place, or creates it. */
+    private record MoveToken(boolean byRange) implements Operation {
+        @Override
+        public List<byte[]> keys() {
+            return PLACES.stream().map(SimulatedShards::bytes).toList();
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            List<byte[]> places = view.find(keys().getFirst()) == null ? keys().reversed() : keys();
+            if (byRange) {
+                view.deleteKeys(KeyRange.closed(places.getFirst(), places.getFirst()));
+            } else {
+                view.delete(places.getFirst());
+            }
+            view.put(places.getLast(), bytes("token,"), 0);
+            return Result.of(true);
+        }
+    }
+
+    void moveToken(Runnable then) {
+        open++;
+        cluster.submit(node, Commands.transact(new MoveToken(random.nextInt(3) == 0)), _ -> {
+            open--;
+            cluster.after(random.nextDouble(40), then);
+        });
+    }
+
+    void findToken(Runnable then) {
+        open++;
+        rounds.read(PLACES, found -> {
+            if (found != null && found.values().stream().mapToInt(List::size).sum() != 1) {
+                cluster.violations.add("a read does not find the token in one place: " + found);
+            }
+            open--;
+            cluster.soon(then);
+        });
+    }
+
     // ---- Expiry ----
 
     /** Creates a key that expires. Its end is a write that may take effect at any time. */
@@ -319,7 +368,11 @@ final class SimulatedClients {
     // ---- Reads ----
 
     private static List<String> read(StoredKeys keys, String key) {
-        Stored found = keys.key(bytes(key), Integer.MAX_VALUE, false);
+        return writers(keys, key, keys.key(bytes(key), Integer.MAX_VALUE, false));
+    }
+
+    /** @param keys has the rows of the key */
+    static List<String> writers(StoredKeys keys, String key, @Nullable Stored found) {
         if (found == null) {
             return writers(absent(key));
         }
@@ -344,6 +397,20 @@ final class SimulatedClients {
                 call.end(Kind.DONE, Map.of(key, found), Set.of());
             } else {
                 readUnderLocks(call, List.of(key), 1);
+            }
+        });
+    }
+
+    /** Reads some keys in two rounds, and under locks if these fail. */
+    void readInRounds(Runnable then) {
+        Call call = new Call(then);
+        List<String> keys = someKeys();
+        rounds.read(keys, found -> {
+            if (found == null) {
+                readUnderLocks(call, keys, keys.size());
+            } else {
+                readsWithoutLocks++;
+                call.end(Kind.DONE, found, Set.of());
             }
         });
     }

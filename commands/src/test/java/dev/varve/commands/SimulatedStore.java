@@ -2,11 +2,13 @@ package dev.varve.commands;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.varve.commands.SimulatedShards.Bug;
 import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.PreparedKeys;
 import dev.varve.commands.shards.PreparedRow;
+import dev.varve.commands.shards.RecentWrites;
 import dev.varve.commands.shards.Slice;
 import dev.varve.commands.users.Right;
 import dev.varve.storage.Entry;
@@ -47,6 +49,7 @@ final class SimulatedStore implements StateReader, StoredKeys {
     final NavigableMap<byte[], Stored> rows = new TreeMap<>(Arrays::compareUnsigned);
     final NavigableMap<byte[], Stored> notes = new TreeMap<>(Arrays::compareUnsigned);
     final PreparedKeys prepared = new PreparedKeys(() -> 0);
+    final RecentWrites recentWrites;
 
     /** The messages as {@code channel=text}, and the expiries as {@code expired=key}. */
     final List<String> events = new ArrayList<>();
@@ -71,6 +74,10 @@ final class SimulatedStore implements StateReader, StoredKeys {
     SimulatedStore(SimulatedGroup group) {
         this.group = group;
         this.cluster = group.cluster;
+        this.recentWrites = new RecentWrites(
+                cluster.stamp(),
+                cluster.bug == Bug.ROUND_TWO_IGNORES_PREPARES ? new PreparedKeys(() -> 0) : prepared,
+                cluster.bug == Bug.ROUND_TWO_IGNORES_A_SPLIT ? () -> Descriptor.UNSHARDED : this::descriptor);
     }
 
     /** Applies all committed entries. */
@@ -85,6 +92,12 @@ final class SimulatedStore implements StateReader, StoredKeys {
 
     private void apply(FrameCursor frame) {
         prepared.applying(frame);
+        if (frame.keyspace() == Frames.USER
+                && ((frame.kind() == FrameKind.DELETE && cluster.bug != Bug.ROUND_TWO_IGNORES_DELETES)
+                        || (frame.kind() == FrameKind.RANGE_DELETE
+                                && cluster.bug != Bug.ROUND_TWO_IGNORES_RANGE_DELETES))) {
+            recentWrites.deleting(frame, revision);
+        }
         byte[] key = frame.key();
         NavigableMap<byte[], Stored> map =
                 frame.keyspace() == Frames.USER ? values : frame.keyspace() == Frames.ROWS ? rows : notes;
@@ -123,9 +136,11 @@ final class SimulatedStore implements StateReader, StoredKeys {
 
     /** Returns whether the log has let a deadline pass. */
     boolean hasExpired(Stored key) {
-        return key.deadlineMicros() != 0
-                && key.deadlineMicros()
-                        <= ExpiryTime.of(lookupNote(ExpiryTime.KEY, false).entry());
+        return key.deadlineMicros() != 0 && key.deadlineMicros() <= loggedMicros();
+    }
+
+    long loggedMicros() {
+        return ExpiryTime.of(lookupNote(ExpiryTime.KEY, false).entry());
     }
 
     /** Returns the number of the system's rows of a kind. */
@@ -211,7 +226,7 @@ final class SimulatedStore implements StateReader, StoredKeys {
     public void forEachNote(byte[] from, byte[] to, Consumer<Entry> visitor) {
         if (damage != null) {
             throw damage;
-        } else if (from[0] != PreparedRow.KIND || cluster.bug != SimulatedShards.Bug.RESUME_FORGETS_PREPARED_LOCKS) {
+        } else if (from[0] != PreparedRow.KIND || cluster.bug != Bug.RESUME_FORGETS_PREPARED_LOCKS) {
             notes.subMap(from, to).forEach((key, row) -> visitor.accept(entry(key, row)));
         }
     }

@@ -50,7 +50,12 @@ class SpanningSimulationTest {
             for (int i = 0; i < EXPIRING_KEYS; i++) {
                 clients.createExpiring(100 + cluster.random.nextInt(MILLIS));
             }
+            clients.moveToken(() -> {});
+            cluster.runUntil(() -> clients.open == 0);
             cluster.faulty = true;
+            repeat(clients::moveToken);
+            repeat(clients::findToken);
+            repeat(clients::readInRounds);
             for (int i = 0; i < WRITERS; i++) {
                 repeat(clients::sendAny);
             }
@@ -124,15 +129,18 @@ class SpanningSimulationTest {
     @Test
     void allCommandsAreStrictlySerializable() {
         long[] writes = {0, 0};
+        long[] readsWithoutLocks = {0};
         Seeds.forEach(getClass(), "allCommandsAreStrictlySerializable", Seeds.count(200), seed -> {
             Simulation simulation = new Simulation(seed, null);
             assertThat(simulation.run()).isEmpty();
+            readsWithoutLocks[0] += simulation.clients.readsWithoutLocks;
             for (Transaction each : simulation.clients.history) {
                 writes[each.outcome() == Kind.DONE ? 0 : 1] += each.appends().size() > 1 ? 1 : 0;
             }
         });
 
         assertThat(writes[0]).as("writes of several keys that succeed").isGreaterThan(3 * writes[1]);
+        assertThat(readsWithoutLocks[0]).isPositive();
     }
 
     @Test

@@ -310,9 +310,6 @@ class ShardRoutesTest {
     /** Waits below a millisecond are not recorded, so the write is repeated. */
     @Test
     void theSlowLogShowsLocksAndPrepares() {
-        ShardedCluster.until(
-                "the read is logged", () -> stages(spare, "MGET", "app/c", "z").contains("lock"));
-
         Set<String> seen = new HashSet<>();
         ShardedCluster.until("both stages of the write are logged", () -> {
             seen.addAll(stages(cluster.leader(1), "MSET", "app/c", "1", "z", "1"));

@@ -10,9 +10,11 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.PreparedKeys;
+import dev.varve.commands.shards.RecentWrites;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.Slice;
+import dev.varve.commands.shards.TwoRounds.Mark;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
@@ -54,6 +56,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
+import java.util.stream.Gatherers;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -481,6 +484,144 @@ class ShardedReadsTest {
         return numbers.stream().mapToInt(Integer::parseInt).sum();
     }
 
+    // ---- Without locks ----
+
+    /** A slow machine may exceed the time for the rounds, so each read is repeated. */
+    @Test
+    void namedKeysAreReadWithoutLocks() throws IOException {
+        String large = "v".repeat(100_000);
+        redis("a", "SET", "r", large, "EX", "1000");
+        redis("a", "SET", "c", "gone", "PX", "1");
+        ShardedCluster.until("the key expires", () -> get("a", "/v1/key?key=c").status() == 404);
+        for (String node : cluster.nodes()) {
+            ShardedCluster.until("a read takes no lock", () -> {
+                Reader reader = getAll(node, List.of("z", "none", "a", "r", "c", "z"));
+                assertThat(valuesOf(reader)).containsExactly("z", "-", "a", large, "-", "z");
+                return !reader.hasLocked;
+            });
+        }
+    }
+
+    @Test
+    void manyKeysAreReadInParts() throws IOException {
+        List<String> keys = IntStream.range(0, Integer.getInteger("varve.keys", 5000))
+                .mapToObj(i -> "agz".charAt(i % 3) + "/" + i)
+                .toList();
+        for (List<String> some :
+                keys.stream().gather(Gatherers.windowFixed(5000)).toList()) {
+            Stream<String> pairs = some.stream().flatMap(key -> Stream.of(key, key));
+            assertThat(redis("a", Stream.concat(Stream.of("MSET"), pairs).toArray(String[]::new)))
+                    .isEqualTo("+OK");
+        }
+        for (String node : cluster.nodes()) {
+            ShardedCluster.until("a read takes no lock", () -> {
+                Reader reader = getAll(node, keys);
+                assertThat(valuesOf(reader)).isEqualTo(keys);
+                return !reader.hasLocked;
+            });
+        }
+    }
+
+    @Test
+    void aReadTakesLocksIfItsKeysKeepChanging() throws Exception {
+        List<Callable<?>> writers = cluster.nodes().stream()
+                .<Callable<?>>map(node -> () -> redis(node, "SET", "a", "a"))
+                .toList();
+        whileRunning(writers, () -> {
+            ShardedCluster.until("a read takes locks", () -> {
+                Reader reader = getAll("a", List.of("a", "z"));
+                assertThat(valuesOf(reader)).containsExactly("a", "z");
+                return reader.hasLocked;
+            });
+            return null;
+        });
+    }
+
+    @Test
+    void roundTwoNoticesEachKindOfChange() throws IOException {
+        redis("a", "RPUSH", "d", "1");
+        assertThat(isUnchangedAfter("a", "SET b 1", "DEL b")).isTrue();
+        assertThat(isUnchangedAfter("c", "SET b 1")).isTrue();
+        assertThat(isUnchangedAfter("a", "SET a a")).isFalse();
+        assertThat(isUnchangedAfter("a", "EXPIRE a 1000")).isFalse();
+        assertThat(isUnchangedAfter("d", "LSET d 0 2")).isFalse();
+        assertThat(isUnchangedAfter("c", "SET c 1", "DEL c")).isFalse();
+        assertThat(isUnchangedAfter("c", "SET c 1", "FLUSHALL")).isFalse();
+        assertThat(Objects.requireNonNull(cluster.host("a").replica(0))
+                        .shardView()
+                        .recentWrites())
+                .isNull();
+    }
+
+    /** Asks the leader of a key for both rounds, and runs commands in between. */
+    private boolean isUnchangedAfter(String key, String... commands) throws IOException {
+        int shard = cluster.shardOf(key);
+        String node = cluster.leader(shard);
+        ShardReplica replica = Objects.requireNonNull(cluster.host(node).replica(shard));
+        RecentWrites recent = Objects.requireNonNull(replica.shardView().recentWrites());
+        redis(node, "EXISTS", key);
+        Mark mark =
+                recent.show(List.of(), 0, replica.store().revision(), _ -> null).mark();
+        for (String command : commands) {
+            assertThat(redis(node, command.split(" "))).doesNotStartWith("-");
+        }
+        redis(node, "EXISTS", key);
+        return recent.isUnchanged(
+                List.of(bytes(key)),
+                mark,
+                replica.store().reader().newest(),
+                replica.store().revision(),
+                0);
+    }
+
+    /** This test adds a shard, so it follows those that rely on the last one. */
+    @Test
+    @Order(Integer.MAX_VALUE - 2)
+    void namedAccountsKeepTheirSumDuringASplit() throws Exception {
+        List<String> accounts = List.of("b", "s", "u", "y");
+        redis("a", "MSET", "b", "100", "s", "100", "u", "100", "y", "100");
+        String transfer = "redis.call('decrby', KEYS[1], 7) return redis.call('incrby', KEYS[2], 7)";
+        AtomicInteger transfers = new AtomicInteger();
+        List<Callable<?>> clients = new ArrayList<>();
+        clients.add(() -> {
+            int n = transfers.incrementAndGet();
+            redis("a", "EVAL", transfer, "2", accounts.get(n % 4), accounts.get((n + 1) % 4));
+            return sumWithoutLocks("a", accounts); // The pause lets some reads pass.
+        });
+        for (String node : List.of("b", cluster.without(cluster.shardOf("u")))) {
+            clients.add(() -> sumWithoutLocks(node, accounts));
+        }
+        whileRunning(clients, () -> {
+            cluster.split("t");
+            int before = transfers.get();
+            ShardedCluster.until("more transfers are made", () -> transfers.get() > before + 20);
+            return null;
+        });
+        ShardedCluster.until("a read takes no lock", () -> sumWithoutLocks("d", accounts));
+    }
+
+    /** Checks the sum. Returns whether the read has taken no lock. */
+    private boolean sumWithoutLocks(String node, List<String> accounts) {
+        Reader reader = getAll(node, accounts);
+        assertThat(sum(valuesOf(reader))).isEqualTo(400);
+        return !reader.hasLocked;
+    }
+
+    private Reader getAll(String node, List<String> keys) {
+        Reader reader = new Reader();
+        List<Operation> gets = keys.stream()
+                .<Operation>map(key -> new Operation.Get(bytes(key)))
+                .toList();
+        service(node).read(caller(node), gets, terms(node), reader);
+        return reader;
+    }
+
+    private static List<String> valuesOf(Reader reader) {
+        return reader.results.join().stream()
+                .map(result -> result.value() == null ? "-" : new String(result.value(), ISO_8859_1))
+                .toList();
+    }
+
     // ---- Planted bugs ----
 
     @Test
@@ -488,6 +629,7 @@ class ShardedReadsTest {
         AttemptId attempt = prepare("b");
         try {
             assertThat(readsOfPrepared()).allMatch(answer -> answer.contains("write across shards"));
+            assertThat(redis("a", "MGET", "b", "z")).contains("write across shards");
             assertThat(redis("a", "GET", "a")).isEqualTo("$1 a");
             assertThat(get("a", "/v1/key?key=b&consistency=stale").status()).isEqualTo(404);
 
@@ -589,6 +731,7 @@ class ShardedReadsTest {
 
             @Override
             public Result apply(KeyView view) {
+                var _ = view.find(bytes("h")); // A key that is not named makes the read take locks.
                 String first = value(view, "a");
                 reached.complete(true);
                 var _ = changed.join();
@@ -683,6 +826,14 @@ class ShardedReadsTest {
     private static final class Reader implements ResultsReader, RangeReader {
         final CompletableFuture<List<Result>> results = new CompletableFuture<>();
         final CompletableFuture<RangeEntries> entries = new CompletableFuture<>();
+        volatile boolean hasLocked;
+
+        @Override
+        public void waitsFor(Wait wait) {
+            if (wait == Wait.LOCK) {
+                hasLocked = true;
+            }
+        }
 
         @Override
         public void results(List<Result> all) {

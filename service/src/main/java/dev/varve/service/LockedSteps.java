@@ -26,7 +26,7 @@ final class LockedSteps {
     /** The keys that the read has named, and those that its steps have met. */
     private List<byte[]> named;
 
-    private @Nullable LockedKeys keys;
+    private @Nullable SpanningKeys keys;
     private int tries;
 
     /** @param share the threads to which the steps are confined anyway, or null */
@@ -39,7 +39,7 @@ final class LockedSteps {
     }
 
     /** Returns the keys for the step that runs now. */
-    LockedKeys keys() {
+    SpanningKeys keys() {
         return requireNonNull(keys, "a step runs");
     }
 
@@ -69,7 +69,7 @@ final class LockedSteps {
 
     private void read(LockSet locks, Runnable free, ReadPool.Step step, Executor suspended) {
         Runnable next;
-        try (LockedKeys locked = new LockedKeys(reads, locks)) {
+        try (SpanningKeys locked = new SpanningKeys(reads, locks)) {
             keys = locked;
             reading.requireTime();
             Caller checked = reading.caller.current();

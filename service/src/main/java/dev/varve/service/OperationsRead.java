@@ -38,8 +38,8 @@ final class OperationsRead {
     /** Whether the last attempt has met a foreign or prepared key. */
     private boolean needsShards;
 
-    /** Null until the read needs locks. */
-    private @Nullable LockedSteps locks;
+    /** Null as long as one replica can answer. */
+    private @Nullable SpanningSteps spanning;
 
     /** Whether an attempt has stopped for memory. */
     private boolean lackedMemory;
@@ -69,9 +69,9 @@ final class OperationsRead {
         }
     }
 
-    /** Locks the keys in their shards, and reads them there. */
-    void beginUnderLocks() {
-        locks = new LockedSteps(reading, reading.reads(), requireRights(), Operation.shareOf(operations));
+    /** Reads the keys in their shards. */
+    void beginAcrossShards(boolean needsLocks) {
+        spanning = new SpanningSteps(reading, operations, requireRights(), needsLocks);
         inPool(() -> reserve(0));
     }
 
@@ -90,7 +90,7 @@ final class OperationsRead {
             reading.afterPrepared(first, this::begin);
         } else {
             reading.reads().shards.learn(reading.descriptor());
-            beginUnderLocks();
+            beginAcrossShards(true);
         }
     }
 
@@ -120,8 +120,8 @@ final class OperationsRead {
     }
 
     private void inPool(ReadPool.Step step) {
-        if (locks != null) {
-            locks.run(step);
+        if (spanning != null) {
+            spanning.run(step);
             return;
         }
         ThreadShare share = Operation.shareOf(operations);
@@ -144,7 +144,7 @@ final class OperationsRead {
             view.nextOperation();
             results.add(operation.apply(view));
         }
-        if (locks == null) {
+        if (spanning == null) {
             reading.requireUsers(view.caller());
         }
         hits = view.hits();
@@ -154,7 +154,7 @@ final class OperationsRead {
 
     /** Finds out from the index how much memory the values need; returns the next step. */
     private Runnable reserve(long leastBytes) {
-        StoredKeys keys = locks == null ? reading.store.reader().newest() : locks.keys();
+        StoredKeys keys = spanning == null ? reading.store.reader().newest() : spanning.keys();
         long bytes = 0;
         for (Operation operation : operations) {
             reading.requireTime();
@@ -174,8 +174,8 @@ final class OperationsRead {
 
     /** Applies the operations on a thread that may wait for the disk; returns the next step. */
     private Runnable read() {
-        if (locks != null) {
-            return read(ReadView.locked(reading, locks.keys(), this::fits));
+        if (spanning != null) {
+            return read(ReadView.spanning(reading, spanning.keys(), this::fits));
         }
         reading.mark();
         try (Snapshot snapshot = isOneKey() && !needsSnapshot && !reading.hasTime() ? null : reading.snapshot()) {

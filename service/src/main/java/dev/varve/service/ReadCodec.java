@@ -6,11 +6,13 @@ import dev.varve.commands.Consistency;
 import dev.varve.commands.Sender;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.TwoRounds.Mark;
 import dev.varve.commands.shards.WrongShard;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.Stored;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -31,6 +33,8 @@ final class ReadCodec {
     static final int RAISE = 5;
     static final int COUNT = 6;
     static final int SPACE = 7;
+    static final int SHOW = 8;
+    static final int CHECK = 9;
 
     // ---- The kinds of answers ----
 
@@ -173,6 +177,23 @@ final class ReadCodec {
 
     static KeyRange range(BodyReader in) {
         return new KeyRange(optional(in), optional(in));
+    }
+
+    static BodyWriter stored(BodyWriter out, Stored stored) {
+        flag(out.i64(stored.revision()).i64(stored.deadlineMicros()), stored.isHead());
+        return optional(out.i32(stored.length()), stored.value());
+    }
+
+    static Stored stored(BodyReader in) {
+        return new Stored(in.i64(), in.i64(), flag(in), in.i32(), optional(in));
+    }
+
+    static BodyWriter mark(BodyWriter out, Mark mark) {
+        return out.i64(mark.replica()).i64(mark.revision()).i64(mark.earliestMicros());
+    }
+
+    static Mark mark(BodyReader in) {
+        return new Mark(in.i64(), in.i64(), in.i64());
     }
 
     static KeyType type(BodyReader in) {

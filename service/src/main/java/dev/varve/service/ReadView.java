@@ -84,7 +84,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     private final Caller caller;
     private final StoredKeys keys;
     private final @Nullable Snapshot snapshot;
-    private final @Nullable LockedKeys locked;
+    private final @Nullable SpanningKeys spanning;
     private final boolean isFixed;
     private final boolean resident;
     private final LongPredicate fits;
@@ -124,7 +124,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     private int hits;
     private int misses;
 
-    /** Without a moment, locks and a snapshot, the view reads the newest state. */
+    /** Without given keys and a snapshot, the view reads the newest state. */
     private ReadView(
             Reading reading,
             @Nullable StoredKeys given,
@@ -133,7 +133,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
             LongPredicate fits) {
         StoredKeys fixed = snapshot == null ? given : StoredKeys.of(snapshot);
         this.snapshot = snapshot;
-        this.locked = given instanceof LockedKeys underLocks ? underLocks : null;
+        this.spanning = given instanceof SpanningKeys ofShards ? ofShards : null;
         this.reading = reading;
         this.caller = reading.caller.current();
         this.keys = fixed == null ? reading.store.reader().newest() : fixed;
@@ -158,8 +158,8 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         return new ReadView(reading, null, snapshot, false, fits);
     }
 
-    /** Like {@link #waiting}, for keys of any shards. Their leaders have judged the deadlines. */
-    static ReadView locked(Reading reading, LockedKeys keys, LongPredicate fits) {
+    /** Like {@link #waiting}, for keys of any shards. Their shards have judged the deadlines. */
+    static ReadView spanning(Reading reading, SpanningKeys keys, LongPredicate fits) {
         return new ReadView(reading, keys, null, false, fits);
     }
 
@@ -170,7 +170,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     /** Returns the memory that the operations have needed so far. A reply takes the place of the values in it. */
     long bytes() {
-        return Math.max(valueBytes, heldBytes) + (locked == null ? 0 : locked.scannedBytes());
+        return Math.max(valueBytes, heldBytes) + (spanning == null ? 0 : spanning.scannedBytes());
     }
 
     @Override
@@ -253,7 +253,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     }
 
     private @Nullable Stored checked(byte[] key, @Nullable Stored found) {
-        if (locked == null && reading.checksKeys() && !mayShow(key)) {
+        if (spanning == null && reading.checksKeys() && !mayShow(key)) {
             throw new Stop(Need.SHARDS);
         } else if (found != null && found.isCold()) {
             throw new Stop(Need.DISK);
@@ -271,7 +271,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     }
 
     private void requireTime(long deadlineMicros) {
-        if (deadlineMicros == 0 || locked != null || (isFixed && !resident && reading.hasTime())) {
+        if (deadlineMicros == 0 || spanning != null || (isFixed && !resident && reading.hasTime())) {
             return;
         }
         if (latestMicros < 0 || !isFixed) {
@@ -293,7 +293,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
             RowSource stored = new StoredRows(keys, this);
             rows = KeyRows.open(key, found, isFixed ? stored : ofOneRevision(stored), Thresholds.DEFAULTS, this, this);
         }
-        opened = snapshot == null && locked == null ? null : Map.entry(key, rows);
+        opened = snapshot == null && spanning == null ? null : Map.entry(key, rows);
         return rows;
     }
 
@@ -308,8 +308,8 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     @Override
     public @Nullable Buckets counts(CountRequest request) {
-        if (locked != null) {
-            return locked.counts(request, tenant(), this);
+        if (spanning != null) {
+            return spanning.counts(request, tenant(), this);
         } else if (snapshot == null) {
             needThread();
             throw new Stop(Need.SNAPSHOT);
@@ -348,10 +348,10 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         ScanLimit limit = scans == null ? new ScanLimit() : scans;
         scans = limit;
         for (KeyRange readable : ReadableRanges.of(caller.user(), range)) {
-            try (StoredCursor cursor = locked == null
+            try (StoredCursor cursor = spanning == null
                     ? keys.keys(readable, Order.ASCENDING, false)
-                    : locked.scan(readable, this::requireMemory)) {
-                if (locked == null
+                    : spanning.scan(readable, this::requireMemory)) {
+                if (spanning == null
                         && reading.checksKeys()
                         && (!reading.descriptor().has(readable) || reading.meetsPrepared(readable))) {
                     throw new Stop(Need.SHARDS);

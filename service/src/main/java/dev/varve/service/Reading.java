@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.RecentWrites;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.ShardView;
@@ -252,6 +253,11 @@ final class Reading implements ReadRequest {
     /** Returns the descriptor as of now, or that of all keys on a single server. */
     Descriptor descriptor() {
         return view == null ? Descriptor.UNSHARDED : view.descriptor();
+    }
+
+    /** Only the replica of a shard has them. */
+    RecentWrites recentWrites() {
+        return requireNonNull(requireNonNull(view).recentWrites());
     }
 
     /** Returns whether the store is that of a shard, or of a root that has given its keys to one. */

@@ -89,6 +89,8 @@ final class RemoteReads implements ShardHost.Listener {
                 ShardedCount.received(reads, caller, terms, in).answering(call);
             case ReadCodec.SPACE ->
                 ShardedSpace.received(reads, caller, terms, in).answering(call);
+            case ReadCodec.SHOW -> ShowPart.received(reads, caller, terms, in).answering(call);
+            case ReadCodec.CHECK -> CheckPart.received(reads, caller, terms, in).answering(call);
             default ->
                 throw new ServiceException(
                         ServiceException.Kind.UNSUPPORTED_VERSION,

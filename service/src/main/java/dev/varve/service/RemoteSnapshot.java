@@ -141,8 +141,7 @@ final class RemoteSnapshot implements StoredKeys {
     }
 
     private static Entry entry(BodyReader in) {
-        return new Entry(
-                in.longBytes(), new Stored(in.i64(), in.i64(), ReadCodec.flag(in), in.i32(), ReadCodec.optional(in)));
+        return new Entry(in.longBytes(), ReadCodec.stored(in));
     }
 
     /** Answers the question for a page, on the node that has the snapshot. May wait for the disk. */
@@ -177,11 +176,7 @@ final class RemoteSnapshot implements StoredKeys {
     }
 
     private static void write(Page page, BodyWriter out) {
-        ReadCodec.list(out, page.entries, entry -> {
-            Stored stored = entry.stored;
-            out.longBytes(entry.key).i64(stored.revision()).i64(stored.deadlineMicros());
-            ReadCodec.optional(ReadCodec.flag(out, stored.isHead()).i32(stored.length()), stored.value());
-        });
+        ReadCodec.list(out, page.entries, entry -> ReadCodec.stored(out.longBytes(entry.key), entry.stored));
         ReadCodec.flag(out, page.more);
     }
 

@@ -11,7 +11,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
-/** Takes an {@link OperationsRead} to a replica. If no one shard has its keys, it reads them under locks. */
+/** Takes an {@link OperationsRead} to a replica. If no one shard has its keys, it reads them across shards. */
 final class RoutedOperations extends RoutedRead {
 
     /** Front ends reserve no memory for the replies of several commands up to about this size. */
@@ -66,7 +66,7 @@ final class RoutedOperations extends RoutedRead {
 
     @Override
     void span() {
-        new OperationsRead(new Reading(this, reads.served.replica()), operations, reader).beginUnderLocks();
+        new OperationsRead(new Reading(this, reads.served.replica()), operations, reader).beginAcrossShards(false);
     }
 
     @Override

@@ -123,6 +123,10 @@ abstract class RoutedRead {
         read(replica);
     }
 
+    final boolean isSent() {
+        return isSent;
+    }
+
     private void read(Replica replica) {
         Reading reading = new Reading(this, replica);
         Reading.guarded(reading, () -> {

@@ -50,12 +50,7 @@ class SentRead extends PooledRequest {
             throw ReadCodec.notGranted(bytes);
         }
         free();
-        freeMemory = reads.tryHold(tenant, 2 * bytes);
-        if (freeMemory == null) {
-            throw new ServiceException(
-                    ServiceException.Kind.NOT_READY,
-                    "node '" + reads.shards.host().node() + "' has no free memory for the answer (--memory)");
-        }
+        freeMemory = reads.hold(tenant, 2 * bytes);
     }
 
     private void free() {

@@ -1,17 +1,20 @@
 package dev.varve.service;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.TwoRounds;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.storage.KeyRange;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The part of a range, a scan or a count that lies in one shard. Its steps run on the read pool. If the shard has been
- * split within the ranges, the part fails so that {@link #isOutdated} says so, and the whole read cuts them again.
+ * The part of a range, a scan, a count or a round that lies in one shard. Its steps run on the read pool. If the shard
+ * has been split within the ranges, the part fails so that {@link #isOutdated} says so, and the read cuts them again.
  *
  * @param <T> the result
  */
@@ -55,6 +58,12 @@ abstract class ShardPart<T> extends RoutedRead {
         this.result = result;
     }
 
+    /** Returns the smallest range around some keys, as the ranges of a part. */
+    static List<KeyRange> around(List<byte[]> keys) {
+        return List.of(KeyRange.closed(
+                Collections.min(keys, Arrays::compareUnsigned), Collections.max(keys, Arrays::compareUnsigned)));
+    }
+
     /** Writes a result for the node that has asked. */
     abstract void write(T value, BodyWriter out);
 
@@ -69,8 +78,7 @@ abstract class ShardPart<T> extends RoutedRead {
 
     /** Returns the results of some parts in their order, once all have ended. */
     static <T> CompletableFuture<List<T>> all(List<CompletableFuture<T>> parts) {
-        return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new))
-                .thenApply(_ -> parts.stream().map(CompletableFuture::join).toList());
+        return TwoRounds.all(parts);
     }
 
     /** Returns whether a part has failed because its ranges lie in several shards by now. */

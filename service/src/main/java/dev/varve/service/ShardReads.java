@@ -169,12 +169,13 @@ public final class ShardReads {
 
     synchronized ReadLocks locks() {
         if (locks == null) {
-            locks = new ReadLocks(
-                    shards.calls(),
-                    shards.environment().random().nextLong(),
-                    LockMemory.ofHeap(shards.environment().heapBytes()));
+            locks = new ReadLocks(shards.calls(), shards.environment().random().nextLong(), lockMemory());
         }
         return locks;
+    }
+
+    LockMemory lockMemory() {
+        return LockMemory.ofHeap(shards.environment().heapBytes());
     }
 
     boolean has(PlantedBug planted) {
@@ -192,6 +193,17 @@ public final class ShardReads {
     Runnable tryHold(Tenant tenant, long bytes) {
         long taken = Math.min(bytes, memory.capacity());
         return memory.tryOverdraw(tenant, taken, memory.capacity() / 2) ? () -> memory.release(tenant, taken) : null;
+    }
+
+    /** Like {@link #tryHold}, for an answer. It fails so that another replica is asked. */
+    Runnable hold(Tenant tenant, long bytes) {
+        Runnable free = tryHold(tenant, bytes);
+        if (free == null) {
+            throw new ServiceException(
+                    ServiceException.Kind.NOT_READY,
+                    "node '" + shards.host().node() + "' has no free memory for the answer (--memory)");
+        }
+        return free;
     }
 
     long nanos() {

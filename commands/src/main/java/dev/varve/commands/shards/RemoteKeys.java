@@ -64,7 +64,7 @@ public final class RemoteKeys implements StoredKeys {
         return found == null ? null : withoutValue(found);
     }
 
-    static Stored withoutValue(Stored key) {
+    public static Stored withoutValue(Stored key) {
         return key.value() == null
                 ? key
                 : new Stored(key.revision(), key.deadlineMicros(), key.isHead(), key.length(), null);

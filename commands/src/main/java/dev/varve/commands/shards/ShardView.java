@@ -31,6 +31,7 @@ public final class ShardView {
     private final StateMachine state;
     private final byte[] descriptorKey;
     private final PreparedKeys prepared;
+    private final @Nullable RecentWrites recentWrites;
     private volatile Descriptor descriptor = Descriptor.UNSHARDED;
     private volatile @Nullable StoreException trouble;
 
@@ -42,6 +43,12 @@ public final class ShardView {
         this.state = store.state();
         this.prepared = new PreparedKeys(state.environment().ticker()::nanos);
         this.descriptorKey = Descriptor.key(state.shard());
+        this.recentWrites = state.shard() == Descriptor.ROOT
+                ? null
+                : new RecentWrites(state.environment().random().nextLong(), prepared, this::descriptor);
+        if (recentWrites != null) {
+            state.listenToDeletes(recentWrites::deleting);
+        }
         state.listenToSystem(new Listener());
         if (state.isSharded()) {
             load();
@@ -73,6 +80,11 @@ public final class ShardView {
 
     public PreparedKeys prepared() {
         return prepared;
+    }
+
+    /** Returns null for the root, whose keys are never read together with those of a shard. */
+    public @Nullable RecentWrites recentWrites() {
+        return recentWrites;
     }
 
     /** Returns the revision up to which this replica has all writes, by their commit revisions. */

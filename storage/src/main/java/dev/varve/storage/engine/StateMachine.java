@@ -62,6 +62,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Function;
+import java.util.function.ObjLongConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -716,6 +717,11 @@ public final class StateMachine implements Closeable {
         SystemChanges[] more = Arrays.copyOf(systemChanges, systemChanges.length + 1);
         more[more.length - 1] = listener;
         systemChanges = more;
+    }
+
+    /** See {@link Applier#listenToDeletes}. The listener is called before the delete is visible, and must be quick. */
+    public void listenToDeletes(ObjLongConsumer<FrameCursor> listener) {
+        applier.listenToDeletes(listener);
     }
 
     /** Reports changes of users. */

@@ -29,6 +29,8 @@ import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.ObjLongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Adds the changes of log entries to the active memtable, and freezes the memtable when it is full or covers much log.
@@ -85,6 +87,9 @@ public final class Applier {
     /** Guarded by the lock. */
     private final List<RowListener> rowListeners = new ArrayList<>(1);
 
+    /** Guarded by the lock. */
+    private @Nullable ObjLongConsumer<FrameCursor> deleteListener;
+
     private byte[] key = new byte[256];
     private int keyLength;
 
@@ -132,6 +137,16 @@ public final class Applier {
                 rowListeners.add(listener);
             }
             return applied().revision();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Sets the only listener for deletes and range deletes of users' keys. It gets each frame with its revision. */
+    public void listenToDeletes(ObjLongConsumer<FrameCursor> listener) {
+        lock.lock();
+        try {
+            deleteListener = listener;
         } finally {
             lock.unlock();
         }
@@ -358,6 +373,9 @@ public final class Applier {
                 onSystem.applying(frames);
                 mayHaveRows |= frames.keyspace() == Frames.ROWS;
             }
+            if (deleteListener != null && deletesUserKeys(frames)) {
+                deleteListener.accept(frames, revision);
+            }
             if (frames.kind() == FrameKind.PUT || frames.kind() == FrameKind.DELETE) {
                 int offset = base + frames.offset();
                 int checksum = frames.payload().getInt(frames.offset())
@@ -372,6 +390,11 @@ public final class Applier {
         endRanges(start);
         coveredRecords += changes;
         return revision;
+    }
+
+    private static boolean deletesUserKeys(FrameCursor frame) {
+        return (frame.kind() == FrameKind.DELETE || frame.kind() == FrameKind.RANGE_DELETE)
+                && frame.keyspace() == Frames.USER;
     }
 
     private void add(FrameCursor frames, long revision, long framePosition, int checksum, long recordPosition) {

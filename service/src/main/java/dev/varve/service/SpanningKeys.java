@@ -23,13 +23,15 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys of a read under locks. The leaders show the keys. The rows of a collection come from this node's replica if
- * that has the same head, which saves their messages, and gives ranks their counts. Not thread-safe.
+ * The keys of a read across shards, as its locks or its two rounds have shown them. The rows of a collection come from
+ * this node's replica if that has the same head, which saves their messages, and gives ranks their counts. Not
+ * thread-safe.
  */
-final class LockedKeys implements StoredKeys, AutoCloseable {
+final class SpanningKeys implements StoredKeys, AutoCloseable {
 
     /** A replica that is further behind a head would keep the locks for longer than asking the leader does. */
     private static final long BEHIND_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(100);
@@ -37,8 +39,8 @@ final class LockedKeys implements StoredKeys, AutoCloseable {
     private record Local(ShardReplica replica, Snapshot snapshot, StoredKeys keys) {}
 
     private final ShardReads reads;
-    private final LockSet locks;
-    private final RemoteKeys remote;
+    private final ToIntFunction<byte[]> shardOf;
+    private final StoredKeys remote;
 
     /** The newest one is first. */
     private final List<Local> opened = new ArrayList<>(0);
@@ -49,10 +51,16 @@ final class LockedKeys implements StoredKeys, AutoCloseable {
     /** Where the rows of a key are read; empty for the leader. */
     private final Map<byte[], Optional<Local>> sources = new TreeMap<>(Arrays::compareUnsigned);
 
-    LockedKeys(ShardReads reads, LockSet locks) {
+    SpanningKeys(ShardReads reads, LockSet locks) {
         this.reads = reads;
-        this.locks = locks;
+        this.shardOf = key -> locks.lockOf(key).descriptor().id();
         this.remote = new RemoteKeys(locks);
+    }
+
+    SpanningKeys(ShardReads reads, FetchedKeys fetched) {
+        this.reads = reads;
+        this.shardOf = key -> reads.shards.map().shardWith(key).id();
+        this.remote = fetched;
     }
 
     @Override
@@ -72,11 +80,11 @@ final class LockedKeys implements StoredKeys, AutoCloseable {
 
     /** See {@link RemoteKeys#scan}. */
     StoredCursor scan(KeyRange range, Runnable reserve) {
-        return remote.scan(range, reserve);
+        return remote instanceof RemoteKeys locked ? locked.scan(range, reserve) : keys(range, Order.ASCENDING, false);
     }
 
     long scannedBytes() {
-        return remote.scannedBytes();
+        return remote instanceof RemoteKeys locked ? locked.scannedBytes() : 0;
     }
 
     @Override
@@ -109,7 +117,7 @@ final class LockedKeys implements StoredKeys, AutoCloseable {
 
     private Optional<Local> sourceOf(byte[] key) {
         Stored head = remote.find(key, false);
-        ShardReplica replica = reads.serving(locks.lockOf(key).descriptor().id(), Consistency.LINEARIZABLE);
+        ShardReplica replica = reads.serving(shardOf.applyAsInt(key), Consistency.LINEARIZABLE);
         if (head == null || replica == null || !reaches(replica, head.revision())) {
             return Optional.empty();
         }
@@ -119,7 +127,10 @@ final class LockedKeys implements StoredKeys, AutoCloseable {
                 .or(() -> open(replica))
                 .filter(local -> {
                     Stored own = local.keys.find(key, false);
-                    return own != null && own.revision() == head.revision();
+                    // The rows of a foreign key may be swept before its head is deleted.
+                    return own != null
+                            && own.revision() == head.revision()
+                            && replica.shardView().descriptor().has(key);
                 });
     }
 
@@ -138,7 +149,7 @@ final class LockedKeys implements StoredKeys, AutoCloseable {
             return Optional.empty();
         }
         holds.add(hold);
-        Snapshot snapshot = replica.store().reader().snapshot((_, _, _) -> false); // The leader has judged the key.
+        Snapshot snapshot = replica.overdue().snapshot(replica.store(), Consistency.LINEARIZABLE);
         opened.addFirst(new Local(replica, snapshot, StoredKeys.of(snapshot)));
         return Optional.of(opened.getFirst());
     }
