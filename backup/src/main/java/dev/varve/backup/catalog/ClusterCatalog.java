@@ -131,7 +131,7 @@ public final class ClusterCatalog {
                         DamagedObjectException.missing(named.object()).in(shard));
                 return null;
             } else {
-                last = Math.min(last, beforeBeginOf(shard, backup));
+                last = Math.min(last, beforeBeginOf(catalog, backup));
             }
         }
         for (Track track : tracks.values()) {
@@ -147,17 +147,27 @@ public final class ClusterCatalog {
         return last < backup.clusterRevision() ? null : new ClusterStart(backup, last, List.copyOf(tracks.values()));
     }
 
+    /** A recovery can lose a split. Its link then stays, but follows no later backup of the parent. */
     private static boolean isLinked(Backup link, Map<Integer, Track> tracks) {
         Track parent = tracks.get(link.parent());
         return parent != null
                 && link.incarnation() == parent.first().incarnation()
-                && link.checkpoint().index() > parent.first().checkpoint().index();
+                && link.checkpoint().epoch() == parent.first().checkpoint().epoch()
+                && link.checkpoint().index() > parent.first().checkpoint().index()
+                && link.revision() > parent.first().revision();
     }
 
     /** Returns the last revision that needs no track of a shard whose link is lost, or was never stored. */
-    private long beforeBeginOf(int shard, Backup backup) {
-        return traces.getOrDefault(shard, List.of()).stream()
-                .filter(name -> name.incarnation() == backup.incarnation() && name.revision() > backup.revision())
+    private long beforeBeginOf(Catalog shard, Backup backup) {
+        // A backup stores all links up to its time. One that does not follow it is of a split that a recovery has lost.
+        boolean lost = backup.cut() != null
+                && shard.backups().stream()
+                        .anyMatch(each -> each.isLink()
+                                && each.incarnation() == backup.incarnation()
+                                && each.revision() <= backup.clusterMicros());
+        long since = lost ? backup.clusterMicros() : backup.revision();
+        return traces.getOrDefault(shard.repository().shard(), List.of()).stream()
+                .filter(name -> name.incarnation() == backup.incarnation() && name.revision() > since)
                 .mapToLong(name -> name.revision() - 1)
                 .min()
                 .orElse(Long.MAX_VALUE);

@@ -12,7 +12,8 @@ import java.util.function.Function;
  *
  * <p>Within one history, a later entry has a higher index and no lower revision or cluster time. So these order two
  * places, whatever the wall clocks showed. If index and cluster time disagree, the history has forked, as after a reset
- * to an old copy of a disk. Only then, and between places at the same entry, does the wall clock decide.
+ * to an old copy of a disk. The recovery of a shard forks it too. Only then, and between places at the same entry, does
+ * the wall clock decide.
  *
  * @param entry the last entry up to this place
  * @param time the wall-clock time
@@ -25,7 +26,7 @@ public record Place(EntryMark entry, Instant time) {
     public boolean isAfter(Place other) {
         int byIndex = Long.compare(entry.index(), other.entry.index());
         int byClusterTime = Long.compare(entry.timeMicros(), other.entry.timeMicros());
-        boolean forked = byIndex * byClusterTime < 0;
+        boolean forked = byIndex * byClusterTime < 0 || entry.epoch() != other.entry.epoch();
         return (byIndex == 0 || forked) ? time.isAfter(other.time) : byIndex > 0;
     }
 

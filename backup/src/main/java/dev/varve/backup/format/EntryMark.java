@@ -1,5 +1,6 @@
 package dev.varve.backup.format;
 
+import dev.varve.storage.format.Epochs;
 import dev.varve.storage.log.LogEntry;
 import dev.varve.storage.manifest.ReplayStart;
 
@@ -20,6 +21,11 @@ public record EntryMark(long index, long term, long timeMicros) {
     /** Returns the mark of the last entry in a checkpoint. */
     public static EntryMark of(ReplayStart checkpoint) {
         return new EntryMark(checkpoint.appliedIndex(), checkpoint.appliedTerm(), checkpoint.timeMicros());
+    }
+
+    /** The number of recoveries of the group before this entry. */
+    public int epoch() {
+        return Epochs.of(term);
     }
 
     /** True if both marks end the same history. All empty histories are the same. */

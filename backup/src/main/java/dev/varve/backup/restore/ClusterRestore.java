@@ -2,10 +2,12 @@ package dev.varve.backup.restore;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.varve.backup.format.BackupException;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.commands.Trim;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.RestoredRow;
+import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.engine.StoreRestore;
 import dev.varve.storage.files.Founding;
 import dev.varve.storage.files.NodeRestore;
@@ -48,7 +50,11 @@ final class ClusterRestore {
             @Nullable NewCluster cluster,
             RestoreOptions options,
             Environment environment,
-            ProgressListener progress) {
+            ProgressListener progress)
+            throws BackupException {
+        if (cluster != null) { // A drill restores any number of shards, and opens one at a time.
+            cluster.requireRoom(plan.shards().size());
+        }
         this.plan = plan;
         this.cluster = cluster != null
                 ? cluster
@@ -79,6 +85,7 @@ final class ClusterRestore {
         if (cluster.isFirst()) {
             groups.addFirst(Descriptor.ROOT);
         }
+        warnOfLimit(shards.size());
         long backupBytes = 0;
         long archiveBytes = 0;
         for (int group : groups) {
@@ -108,6 +115,18 @@ final class ClusterRestore {
                     expiringKeys,
                     users,
                     new RestoreResult.Share(cluster, shards, places.size()));
+        }
+    }
+
+    /** The heap of this command stands for that of the server, which is unknown. */
+    private void warnOfLimit(int replicas) {
+        long heapBytes = replicas * NodeResources.HEAP_BYTES_OF_A_REPLICA;
+        if (replicas > NodeResources.REPLICAS_MAX) {
+            progress.note("Warning: a server holds at most " + NodeResources.REPLICAS_MAX + " replicas, and this"
+                    + " machine gets " + replicas + ". To run the cluster, restore it onto several with --nodes.");
+        } else if (heapBytes > environment.heapBytes()) {
+            progress.note("Warning: the " + replicas + " shards of this machine need a server with a heap of "
+                    + (heapBytes >> 20) + " MiB. Give it enough --memory, or name more --nodes.");
         }
     }
 

@@ -2,9 +2,12 @@ package dev.varve.backup.restore;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.varve.backup.format.BackupException;
+import dev.varve.storage.engine.NodeResources;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -62,20 +65,36 @@ public record NewCluster(
         return node.equals(first());
     }
 
+    /** Refuses more shards than the nodes can hold, with one replica of each. */
+    void requireRoom(int shards) throws BackupException {
+        int least = Math.ceilDiv(shards, NodeResources.REPLICAS_MAX);
+        if (nodes.size() < least) {
+            throw new BackupException("The moment has " + shards + " shards, and a node holds at most "
+                    + NodeResources.REPLICAS_MAX + " replicas. Name at least " + least + " nodes in --nodes, or "
+                    + Math.ceilDiv(3 * shards, NodeResources.REPLICAS_MAX) + " for three replicas of each shard.");
+        }
+    }
+
     /**
-     * Gives each shard to a node: the largest first, each to the node with the fewest bytes so far.
+     * Gives each shard to a node: the largest first, each to the node with the fewest bytes so far. No node gets more
+     * than its share of their number, since its heap limits its replicas.
      *
      * @param sizes the size of each shard in bytes
      */
     SortedMap<Integer, String> deal(SortedMap<Integer, Long> sizes) {
         Map<String, Long> loads = new HashMap<>();
         SortedMap<Integer, String> places = new TreeMap<>();
+        List<String> open = new ArrayList<>(nodes);
+        int share = Math.ceilDiv(sizes.size(), nodes.size());
         sizes.entrySet().stream()
                 .sorted(Map.Entry.<Integer, Long>comparingByValue().reversed())
                 .forEachOrdered(shard -> {
-                    String least = Collections.min(nodes, Comparator.comparing(name -> loads.getOrDefault(name, 0L)));
+                    String least = Collections.min(open, Comparator.comparing(name -> loads.getOrDefault(name, 0L)));
                     loads.merge(least, Math.max(1, shard.getValue()), Long::sum);
                     places.put(shard.getKey(), least);
+                    if (Collections.frequency(places.values(), least) == share) {
+                        open.remove(least);
+                    }
                 });
         return places;
     }

@@ -49,6 +49,14 @@ public interface BackupSource extends Closeable {
         return log(afterIndex);
     }
 
+    /**
+     * Like {@link #log(int, long, boolean)}, but any replica answers with the entries that it has applied. Its cluster
+     * time is not exact, and it may lack acknowledged writes also if the answer is complete.
+     */
+    default LogAnswer staleLog(int shard, long afterIndex) throws IOException {
+        throw new UnavailableException(UnavailableException.Reason.NO_REPLICA, address() + " has no shards.", null);
+    }
+
     private void requireRoot(int shard) throws UnavailableException {
         if (shard != 0) {
             throw new UnavailableException(UnavailableException.Reason.NO_REPLICA, address() + " has no shards.", null);

@@ -71,6 +71,9 @@ public final class BackupCreation {
     /** The group whose files were requested last. */
     private int copying;
 
+    /** True if the last holds have failed because of the logs. */
+    private boolean logWasGone;
+
     private int copiedFiles;
     private long copiedBytes;
 
@@ -148,12 +151,7 @@ public final class BackupCreation {
                     }
                     if (fruitless >= HOLDS_MAX) {
                         throw new HoldEndedException(TaskContext.sentence(e) + " That happened to " + HOLDS_MAX
-                                + " holds in a row. " + holds.part(copying).address()
-                                + (copied
-                                        ? " replaces its files faster than they are copied. Free some space on its"
-                                                + " disk, or raise --bytes-per-second."
-                                        : " may reach several nodes, as a load balancer does. Name each node in"
-                                                + " --url. A hold that is left ends after five minutes."));
+                                + " holds in a row. " + remedy(holds, copied));
                     }
                     context.progress().note(TaskContext.sentence(e) + " The backup continues with a new hold.");
                 } finally {
@@ -162,6 +160,18 @@ public final class BackupCreation {
                 }
             }
         }
+    }
+
+    private String remedy(ClusterHold holds, boolean copied) {
+        if (logWasGone) {
+            return "Raise --log-retention-bytes on the nodes, or repeat the backup when clients write less.";
+        }
+        return holds.part(copying).address()
+                + (copied
+                        ? " replaces its files faster than they are copied. Free some space on its disk, or raise"
+                                + " --bytes-per-second."
+                        : " may reach several nodes, as a load balancer does. Name each node in --url. A hold that is"
+                                + " left ends after five minutes.");
     }
 
     private void check(Lineage lineage, @Nullable Backup newest, Backup next) throws IOException {
@@ -276,9 +286,10 @@ public final class BackupCreation {
                 nodes,
                 new TaskContext(context.environment(), context.pause(), ProgressListener.NONE));
         logs.begin(backups, false);
-        if (!logs.settle(revision)) {
+        logWasGone = !logs.settle(revision);
+        if (logWasGone) {
             copying = 0;
-            throw new HoldEndedException("A leader no longer has the entries that follow the files of its shard.");
+            throw new HoldEndedException("No replica has the entries that follow the files of a shard.");
         }
         context.progress().end();
     }

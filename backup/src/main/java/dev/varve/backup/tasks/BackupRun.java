@@ -83,7 +83,7 @@ public final class BackupRun {
     }
 
     private final Destination destination;
-    private final List<BackupSource> sources;
+    private final Nodes nodes;
     private final Schedule schedule;
     private final Path workDirectory;
     private final TaskContext context;
@@ -129,7 +129,7 @@ public final class BackupRun {
             Path workDirectory,
             TaskContext context) {
         this.destination = destination;
-        this.sources = List.copyOf(sources);
+        this.nodes = new Nodes(sources, context);
         this.schedule = schedule;
         this.workDirectory = workDirectory;
         this.context = context;
@@ -190,8 +190,7 @@ public final class BackupRun {
     }
 
     private Opened resume(OpenRepository repository) throws IOException {
-        return new Opened(
-                repository, ClusterArchiver.resume(repository, destination, new Nodes(sources, context), context));
+        return new Opened(repository, ClusterArchiver.resume(repository, destination, nodes, context));
     }
 
     /** True once a node has accepted the command, and the repository has accepted the node. */
@@ -229,9 +228,9 @@ public final class BackupRun {
         reporting.attempt(
                 () -> {
                     if (last != null && accepted) {
-                        StatusReport.send(checked ? status(last) : last.status(), sources);
+                        StatusReport.send(checked ? status(last) : last.status(), nodes);
                     }
-                    StatusReport.sendAttempts(attempts, sources);
+                    StatusReport.sendAttempts(attempts, nodes);
                 },
                 () -> false);
         return Collections.min(List.of(schedule.interval(), REPOSITORY_CHECKS));
@@ -384,7 +383,8 @@ public final class BackupRun {
         if (open != null) { // An empty place may be the mount point of a lost disk, so only a new run creates one.
             open.repository().requireExists();
         }
-        BackupCreation.Result result = BackupCreation.create(destination, sources, workDirectory, context, this::held);
+        BackupCreation.Result result =
+                BackupCreation.create(destination, nodes.all(), workDirectory, context, this::held);
         backupDue = next;
         gapBackupDue = gap ? after(GAP_BACKUPS) : gapBackupDue;
         pruneDue = null;

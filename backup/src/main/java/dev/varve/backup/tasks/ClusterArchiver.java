@@ -6,11 +6,13 @@ import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.repository.OpenRepository;
+import dev.varve.backup.source.BackupSource;
 import dev.varve.backup.source.UnavailableException;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -31,6 +33,9 @@ import org.jspecify.annotations.Nullable;
 final class ClusterArchiver {
 
     private static final Duration SETTLE_RETRY = Duration.ofMillis(100);
+
+    /** How long the last round waits for a group that has no leader. With many shards, one is often electing. */
+    private static final Duration ELECTION = Duration.ofSeconds(10);
 
     private final OpenRepository repository;
     private final Destination destination;
@@ -73,11 +78,20 @@ final class ClusterArchiver {
                 OpenRepository objects = repository.shard(shard);
                 Backup own = Lineage.read(objects).newestBackup(objects, OptionalLong.of(newest.incarnation()));
                 if (own != null) {
-                    archiver.add(shard).continueAfter(own);
+                    LogArchiver group = archiver.add(shard);
+                    group.continueAfter(own);
+                    if (isLost(group, newest)) {
+                        archiver.groups.remove(shard);
+                    }
                 }
             }
         }
         return archiver;
+    }
+
+    /** A backup stores the log of each shard up to its own time. So it shows if a recovery has lost a split. */
+    private static boolean isLost(LogArchiver shard, Backup root) {
+        return root.cut() != null && !root.shards().containsKey(shard.shard()) && lacks(shard, root.clusterMicros());
     }
 
     private LogArchiver add(int shard) {
@@ -207,9 +221,10 @@ final class ClusterArchiver {
         if (all) {
             roundBegan = context.elapsed();
         }
+        Map<BackupSource, UnavailableException> silent = new HashMap<>();
         for (LogArchiver group : groups.values()) {
             if (all || behind.contains(group.shard())) {
-                step(group, sharded && ((all && busy) || lacks(group, written)));
+                step(group, sharded && ((all && busy) || lacks(group, written)), silent);
             }
         }
         if (all) {
@@ -230,10 +245,11 @@ final class ClusterArchiver {
         }
     }
 
-    private void step(LogArchiver group, boolean raise) throws IOException {
+    private void step(LogArchiver group, boolean raise, Map<BackupSource, UnavailableException> silent)
+            throws IOException {
         behind.remove(group.shard());
         try {
-            if (group.step(raise)) {
+            if (group.step(raise, silent)) {
                 behind.add(group.shard());
             }
             failures.remove(group.shard());
@@ -254,16 +270,28 @@ final class ClusterArchiver {
         for (Map.Entry<Integer, LogArchiver> at = groups.firstEntry();
                 at != null;
                 at = groups.higherEntry(at.getKey())) {
-            LogArchiver group = at.getValue();
-            do {
-                var _ = group.step(false);
-            } while (!group.isCurrent() && group.position() != null);
+            catchUp(at.getValue());
         }
         Instant caughtUp = positions().values().stream()
                 .map(LogArchiver.Position::until)
                 .min(Comparator.naturalOrder())
                 .orElse(null);
         return caughtUp != null && (groups.size() == 1 || settle(writtenRevision())) ? caughtUp : null;
+    }
+
+    private void catchUp(LogArchiver group) throws IOException {
+        Duration since = context.elapsed();
+        do {
+            try {
+                var _ = group.step(false, new HashMap<>());
+                since = context.elapsed();
+            } catch (UnavailableException e) {
+                if (groups.size() == 1 || context.hasPassed(ELECTION, since)) {
+                    throw e;
+                }
+                context.pause().sleep(SETTLE_RETRY);
+            }
+        } while (!group.isCurrent() && group.position() != null);
     }
 
     /**
@@ -281,7 +309,7 @@ final class ClusterArchiver {
                 String trouble =
                         "A write across shards is not finished, or the disks are full. 'varve doctor' names the cause.";
                 try {
-                    if (group.step(true)) {
+                    if (group.step(true, new HashMap<>())) {
                         since = context.elapsed();
                         continue;
                     }

@@ -21,6 +21,7 @@ import dev.varve.backup.source.UnavailableException;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.log.LogEntry;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -46,6 +47,9 @@ final class LogArchiver {
 
     /** A larger change of the difference between the clocks is not jitter. */
     private static final long OFFSET_CHANGE_MICROS = 1_000_000;
+
+    /** How long a gap waits for a node that may have the missing entries. */
+    private static final Duration FOLLOWER_WAIT = Duration.ofSeconds(30);
 
     /**
      * The end of a timeline.
@@ -132,6 +136,9 @@ final class LogArchiver {
     private volatile @Nullable PieceName lastPiece;
 
     private @Nullable BackupSource leader;
+
+    /** Since when no node that answers has the next entry; null if one had it. */
+    private @Nullable Duration goneSince;
 
     /** The revision of the last archived write, or of the last backup. A raise is no write. */
     private final AtomicLong writtenRevision = new AtomicLong();
@@ -259,8 +266,9 @@ final class LogArchiver {
      * Archives one answer of the leader. Returns true if the next step should follow at once.
      *
      * @param raise true if the group must settle the present cluster time, also without a write
+     * @param silent the nodes that have not answered in this round, and are not asked again. The step adds to them
      */
-    boolean step(boolean raise) throws IOException {
+    boolean step(boolean raise, Map<BackupSource, UnavailableException> silent) throws IOException {
         current = false;
         if (pending != null) {
             store(pending);
@@ -271,29 +279,128 @@ final class LogArchiver {
         }
         LogAnswer answer;
         try {
-            answer = ask(at.last().index(), raise);
+            answer = ask(at.last().index(), raise, silent);
         } catch (LogGoneException e) {
-            return end(at, address() + " no longer has the next entries", continued);
+            return askFollowers(at, silent) || end(at, address() + " no longer has the next entries", continued);
         }
         if (answer.incarnation() != at.timeline().incarnation()) {
             destination.checkIncarnation(Lineage.read(repository.shard(0)), answer.incarnation(), address());
             return end(at, address() + " has the accepted incarnation", true);
         }
-        if (shard() != 0 && answer.previous().equals(new EntryMark(at.last().index(), 0, 0))) {
-            if (!isLink(at)) {
-                return end(at, address() + " no longer has the last archived entry", true);
-            }
-        } else if (!answer.previous().matches(at.last())) {
-            return end(at, address() + " has another history, as after a reset to an old copy of its disk", true);
+        LogAnswer ofEpoch = withinEpoch(at, answer);
+        if (ofEpoch == null) {
+            return end(at, TaskContext.group(shard()) + " was recovered", true);
+        }
+        if (!follows(at, answer)) {
+            return lacksMark(at, answer)
+                    ? askFollowers(at, silent) || end(at, address() + " no longer has the last archived entry", true)
+                    : end(at, address() + " has another history, as after a reset to an old copy of its disk", true);
         }
         continued = true;
+        goneSince = null;
         noteGaps();
-        append(at, answer);
-        current = answer.complete();
+        append(at, ofEpoch);
+        current = ofEpoch.complete();
         long bytes = answer.entries().stream()
                 .mapToLong(entry -> RecordHeader.BYTES + entry.payload().limit())
                 .sum();
-        return !answer.complete() && bytes >= FULL_BYTES;
+        return ofEpoch.entries().size() < answer.entries().size() || (!answer.complete() && bytes >= FULL_BYTES);
+    }
+
+    /**
+     * Returns the part of an answer before the next recovery of the group; null if it begins after one. A timeline must
+     * end there even if the survivor has all its entries. It may lack later writes that other groups have archived.
+     */
+    private static @Nullable LogAnswer withinEpoch(Position at, LogAnswer answer) {
+        int epoch = at.last().epoch();
+        List<LogEntry> entries = answer.entries().stream()
+                .takeWhile(entry -> EntryMark.of(entry).epoch() <= epoch)
+                .toList();
+        boolean whole = entries.size() == answer.entries().size();
+        return answer.previous().epoch() > epoch || (entries.isEmpty() && !whole)
+                ? null
+                : new LogAnswer(
+                        answer.incarnation(),
+                        answer.previous(),
+                        entries,
+                        whole && answer.complete(),
+                        answer.wallMicros(),
+                        answer.clusterMicros());
+    }
+
+    private boolean follows(Position at, LogAnswer answer) throws IOException {
+        return lacksMark(at, answer) ? isLink(at) : answer.previous().matches(at.last());
+    }
+
+    private boolean lacksMark(Position at, LogAnswer answer) {
+        return shard() != 0 && answer.previous().equals(new EntryMark(at.last().index(), 0, 0));
+    }
+
+    /**
+     * Archives entries that the leader lacks. A replica that has just been moved or refilled has only the log after its
+     * checkpoint, and may lead at once.
+     *
+     * @return false if no replica has the next entry, or the cluster has no shards
+     * @throws UnavailableException for a while, if a node that may have the entry does not answer
+     */
+    private boolean askFollowers(Position at, Map<BackupSource, UnavailableException> silent) throws IOException {
+        if (!nodes.expectsShards()) {
+            return false;
+        }
+        var _ = nodes.discover();
+        UnavailableException doubt = null;
+        for (BackupSource source : nodes.from(null)) {
+            try {
+                LogAnswer stale = request(
+                        source, silent, () -> source.staleLog(shard(), at.last().index()));
+                LogAnswer answer = stale.incarnation() == at.timeline().incarnation() ? withinEpoch(at, stale) : null;
+                if (answer != null && !answer.entries().isEmpty() && follows(at, answer)) {
+                    goneSince = null;
+                    // The cluster time of a follower is not exact, so the last offset dates the entries.
+                    Instant wall = Times.later(Times.ofMicros(answer.wallMicros()), at.until());
+                    store(piece(at, answer.entries(), at.offsetMicros(), wall, false));
+                    return true;
+                }
+            } catch (LogGoneException e) {
+                // Another replica may have kept more.
+            } catch (UnavailableException e) {
+                doubt = e.reason() == UnavailableException.Reason.NO_REPLICA ? doubt : e;
+            }
+        }
+        Duration since = goneSince == null ? context.elapsed() : goneSince;
+        goneSince = since;
+        if (doubt != null && !context.hasPassed(FOLLOWER_WAIT, since)) {
+            throw new UnavailableException(
+                    "The leader of " + TaskContext.group(shard()) + " lacks entries that another node may have. "
+                            + TaskContext.sentence(doubt),
+                    doubt);
+        }
+        return false;
+    }
+
+    private interface Request {
+        LogAnswer send() throws IOException;
+    }
+
+    /** Each request to a node that hangs takes a whole timeout, and would delay the logs of all other groups. */
+    private LogAnswer request(BackupSource source, Map<BackupSource, UnavailableException> silent, Request request)
+            throws IOException {
+        UnavailableException earlier = silent.get(source);
+        if (earlier != null) {
+            throw earlier;
+        }
+        try {
+            LogAnswer answer = request.send();
+            nodes.answered(source);
+            return answer;
+        } catch (UnavailableException e) {
+            Pause.checkInterrupt();
+            nodes.failed(source, e);
+            if (e.reason() == UnavailableException.Reason.SILENT) {
+                silent.put(source, e);
+            }
+            throw e;
+        }
     }
 
     /** True if a position is the split at which this shard began. All its histories have that entry. */
@@ -311,7 +418,8 @@ final class LogArchiver {
     }
 
     /** Asks each node at most once, the last leader first. */
-    private LogAnswer ask(long afterIndex, boolean raise) throws IOException {
+    private LogAnswer ask(long afterIndex, boolean raise, Map<BackupSource, UnavailableException> silent)
+            throws IOException {
         Set<String> reasons = new TreeSet<>();
         Set<BackupSource> asked = new HashSet<>();
         do {
@@ -319,11 +427,9 @@ final class LogArchiver {
                 try {
                     if (asked.add(source)) {
                         leader = source;
-                        return source.log(shard(), afterIndex, raise);
+                        return request(source, silent, () -> source.log(shard(), afterIndex, raise));
                     }
                 } catch (UnavailableException e) {
-                    Pause.checkInterrupt();
-                    nodes.failed(source, e);
                     if (shard() == 0 || e.reason() != UnavailableException.Reason.NO_REPLICA) {
                         reasons.add(TaskContext.sentence(e));
                     }
@@ -340,6 +446,7 @@ final class LogArchiver {
     private synchronized boolean end(Position at, String reason, boolean accepted) {
         Backup next = spare;
         spare = null;
+        goneSince = null;
         boolean usable = next != null
                 && !next.name().equals(at.timeline())
                 && (next.incarnation() != at.timeline().incarnation()

@@ -46,6 +46,23 @@ final class Nodes {
         sharded = true;
     }
 
+    boolean expectsShards() {
+        return sharded;
+    }
+
+    /** Returns the given nodes, and then those that were found. */
+    List<BackupSource> all() {
+        return all;
+    }
+
+    /** Returns the nodes that get reports: the given ones, and the other members unless they are silent. */
+    List<BackupSource> listeners() throws IOException {
+        var _ = discover();
+        return all.stream()
+                .filter(source -> given.contains(source) || !isSilent(source))
+                .toList();
+    }
+
     /** Returns the nodes in the order in which to ask them, beginning with one if it is among them. */
     List<BackupSource> from(@Nullable BackupSource first) {
         List<BackupSource> ordered = new ArrayList<>(all);
@@ -65,6 +82,10 @@ final class Nodes {
         if (sharded && failure.reason() == UnavailableException.Reason.SILENT) {
             silent.put(source.address(), context.elapsed());
         }
+    }
+
+    void answered(BackupSource source) {
+        silent.remove(source.address());
     }
 
     /** Asks for the members of a cluster with shards, unless it has just done so. Returns true if one is new. */

@@ -6,9 +6,11 @@ import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.source.Attempt;
 import dev.varve.backup.source.BackupSource;
 import dev.varve.backup.source.BackupStatus;
+import dev.varve.backup.source.UnavailableException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 
 /** Tells the nodes how far backups have come. */
@@ -51,23 +53,35 @@ public final class StatusReport {
      * @throws IOException if no node took it
      */
     public static void send(BackupStatus status, List<? extends BackupSource> sources) throws IOException {
-        toAll(sources, source -> source.report(status));
+        toAll(sources, source -> source.report(status), (_, _) -> {});
+    }
+
+    /** Like the other method. With shards it reaches all members, whose followers then keep their logs. */
+    static void send(BackupStatus status, Nodes nodes) throws IOException {
+        toAll(nodes.listeners(), source -> source.report(status), nodes::failed);
     }
 
     /** Like {@link #send}, for the outcomes of tasks. */
-    static void sendAttempts(List<Attempt> attempts, List<? extends BackupSource> sources) throws IOException {
-        toAll(sources, source -> source.reportAttempts(attempts));
+    static void sendAttempts(List<Attempt> attempts, Nodes nodes) throws IOException {
+        toAll(nodes.listeners(), source -> source.reportAttempts(attempts), nodes::failed);
     }
 
     private interface Report {
         void sendTo(BackupSource source) throws IOException;
     }
 
-    private static void toAll(List<? extends BackupSource> sources, Report report) throws IOException {
+    private static void toAll(
+            List<? extends BackupSource> sources,
+            Report report,
+            BiConsumer<BackupSource, UnavailableException> onUnavailable)
+            throws IOException {
         List<IOException> failures = new ArrayList<>();
         for (BackupSource source : sources) {
             try {
                 report.sendTo(source);
+            } catch (UnavailableException e) {
+                onUnavailable.accept(source, e);
+                failures.add(e);
             } catch (IOException e) {
                 failures.add(e);
             }

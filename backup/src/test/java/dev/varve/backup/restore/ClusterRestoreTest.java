@@ -27,6 +27,7 @@ import dev.varve.storage.StoreOptions;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.files.Founding;
 import dev.varve.storage.files.NodeRestore;
+import dev.varve.storage.io.Environment;
 import dev.varve.testkit.CheckedStore;
 import dev.varve.testkit.SimulatedClock;
 import dev.varve.testkit.SimulatedEnvironment;
@@ -306,6 +307,37 @@ class ClusterRestoreTest {
         assertThatThrownBy(() -> restore(target, RestoreOptions.to(Moment.LATEST), alone))
                 .hasMessageContaining("Copy the whole repository");
         assertThat(target.files().disk().paths()).isEmpty();
+    }
+
+    @Test
+    @Tag("proof")
+    void aClusterThatWasRecoveredIsRestoredFromTheBackupThatFollows() throws IOException {
+        start();
+        List<ShardedStores.Survivor> survivors = List.of(cluster.cutOff(0), cluster.cutOff(2));
+        write();
+        archive();
+        for (ShardedStores.Survivor survivor : survivors) {
+            survivor.recover();
+        }
+        archive();
+        run.maintain();
+        cluster.split("t");
+        long last = cluster.write(changes("a", "t"));
+        archive();
+        archive();
+
+        assertThat(restore(Moment.LATEST)).isEqualTo(cluster.expected(last));
+    }
+
+    @Test
+    void aMachineWithTooLittleHeapForItsShardsIsWarned() throws IOException {
+        start();
+        Environment large = newMachine().environment();
+        Environment small = new Environment(large.files(), large.ticker(), large.wallClock(), large.random(), 20 << 20);
+
+        Restore.run(repository(), small, DATA, RestoreOptions.to(Moment.LATEST), progress);
+
+        assertThat(notes).singleElement().asString().contains("2 shards", "heap of 24 MiB");
     }
 
     private List<Path> objectsIn(String folder) {

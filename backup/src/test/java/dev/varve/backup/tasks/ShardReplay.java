@@ -64,8 +64,7 @@ final class ShardReplay {
         assertThat(base.revision()).isLessThanOrEqualTo(revision);
         assertThat(objects.files().keySet())
                 .containsAll(objects.description(base.name()).files());
-        NavigableMap<String, String> keys = new TreeMap<>(
-                cluster.checkpoint(objects.shard(), base.checkpoint().index()));
+        NavigableMap<String, String> keys = new TreeMap<>(cluster.checkpoint(objects.shard(), base.checkpoint()));
         TrackEntries entries = track.entries(ProgressListener.NONE);
         for (long settled = base.settledRevision(); settled < revision; ) {
             LogEntry entry = Objects.requireNonNull(entries.next(), "the log ends before the revision")

@@ -10,11 +10,13 @@ import dev.varve.backup.catalog.Track;
 import dev.varve.backup.encryption.EncryptionKey;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.DirectoryRepository;
 import dev.varve.backup.repository.ObjectCipher;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
+import dev.varve.backup.restore.Moment;
 import dev.varve.backup.source.BackupStatus;
 import dev.varve.commands.users.Secret;
 import dev.varve.storage.io.Environment;
@@ -104,12 +106,16 @@ class ShardedRepositoryTest {
     }
 
     private BackupRun run() throws IOException {
+        return run(context);
+    }
+
+    private BackupRun run(TaskContext world) throws IOException {
         BackupRun run = new BackupRun(
                 destination(repository),
                 List.of(first),
                 new BackupRun.Schedule(Duration.ofDays(1), INTERVAL, null),
                 Scene.WORK,
-                context);
+                world);
         step(run);
         return run;
     }
@@ -305,6 +311,175 @@ class ShardedRepositoryTest {
         assertThat(cluster.revisionBefore(Objects.requireNonNull(status().archive())))
                 .isEqualTo(revision);
         assertRestores(revision);
+    }
+
+    @Test
+    void aFollowerGivesTheEntriesThatANewLeaderLacks() throws IOException {
+        shard();
+        BackupRun run = run();
+        long since = write();
+        cluster.leaveLogTo(2, 2);
+        cluster.leaveLogTo(0, 1);
+        cluster.split("b");
+        cluster.leaveLogTo(4, 1);
+        write();
+        cluster.members().get(2).down = true;
+        step(run);
+        cluster.members().get(2).down = false;
+        step(run);
+
+        assertThat(notes).noneMatch(note -> note.contains("gap"));
+        assertThat(open().backupNames()).hasSize(1);
+        assertRestoresAllFrom(since);
+        assertThat(catalog().periods().getLast().to()).isBetween(clock.instant().minus(INTERVAL), clock.instant());
+        assertThat(verify().passed()).isTrue();
+    }
+
+    @Test
+    void aNodeThatStaysAwayDelaysAGapOnlyForAWhile() throws IOException {
+        shard();
+        cluster.move(3, 0);
+        BackupRun run = run();
+        write();
+        cluster.leaveLogTo(2, 2);
+        cluster.members().get(2).down = true;
+        for (int round = 0; round < 5; round++) {
+            step(run);
+        }
+
+        assertThat(notes).anyMatch(note -> note.startsWith("The log archive of shard 2 has a gap"));
+        assertThat(open().backupNames()).hasSize(2);
+    }
+
+    @Test
+    void aRoundWaitsOnlyOnceForASilentNode() throws IOException {
+        shard();
+        cluster.move(3, 1);
+        cluster.move(1, 1);
+        BackupRun run = run();
+        ShardedStores.Member silent = cluster.members().get(1);
+        silent.down = true;
+        step(run);
+        step(run);
+
+        assertThat(silent.unanswered).isEqualTo(2);
+    }
+
+    @Test
+    void aRunReportsToNodesThatItHasFoundAndOutlivesThoseThatItWasGiven() throws IOException {
+        shard();
+        cluster.groups().forEach(shard -> cluster.move(shard, 0));
+        BackupRun run = run();
+        ShardedStores.Member follower = cluster.members().get(2);
+        assertThat(follower.status).as("it keeps its log because of this").isNotNull();
+
+        cluster.groups().forEach(shard -> cluster.move(shard, 1));
+        first.down = true;
+        clock.advance(Duration.ofDays(1));
+        long revision = write();
+        step(run);
+
+        assertThat(notes).noneMatch(note -> note.contains("failed"));
+        assertThat(Objects.requireNonNull(follower.status).backups()).hasSize(2);
+        assertRestores(revision);
+    }
+
+    @Test
+    void aRunThatIsStoppedWaitsForAnElection() throws IOException {
+        shard();
+        Pause election = duration -> {
+            clock.advance(duration);
+            cluster.move(2, 1);
+        };
+        BackupRun run = run(new TaskContext(machine.environment(), election, ProgressListener.NONE));
+        long revision = write();
+        cluster.move(2, -1);
+
+        assertThat(cluster.revisionBefore(run.finish())).isEqualTo(revision);
+        assertRestores(revision);
+    }
+
+    /** Only the archive of shard 1 has its part of the last write, and both survivors lack theirs. */
+    @Test
+    void aRecoveryEndsThePeriodSoThatNoMomentMixesTwoHistories() throws IOException {
+        shard();
+        BackupRun run = run();
+        long whole = write();
+        step(run);
+        step(run);
+        step(run);
+        List<ShardedStores.Survivor> survivors = List.of(cluster.cutOff(1), cluster.cutOff(2));
+        long lost = cluster.write(Map.of("a", "lost", "n", "lost"));
+        cluster.members().get(1).down = true;
+        step(run);
+        for (ShardedStores.Survivor survivor : survivors) {
+            survivor.recover();
+        }
+        cluster.members().get(1).down = false;
+        write();
+        step(run);
+        long later = write();
+        step(run);
+
+        assertThat(catalog().starts(cluster.incarnation, lost)).isEmpty();
+        assertThat(notes)
+                .filteredOn(note -> note.contains("has a gap"))
+                .hasSize(2)
+                .allMatch(note -> note.contains("was recovered"));
+        assertRestores(whole);
+        assertRestores(later);
+        assertThat(verify().passed()).isTrue();
+    }
+
+    @Test
+    void backupsGoOnAfterARecoveryHasLostASplitAndTheArchiveKeepsTheLostWrites() throws IOException {
+        shard();
+        BackupRun run = run();
+        List<ShardedStores.Survivor> survivors = List.of(cluster.cutOff(0), cluster.cutOff(1));
+        for (int entries = 0; entries < 9; entries++) {
+            cluster.write(Map.of("a", "lost" + entries));
+            step(run);
+        }
+        cluster.split("b");
+        long lost = cluster.write(Map.of("a", "lost", "c", "lost"));
+        step(run);
+        Backup before = create();
+        Map<String, String> then = cluster.expected(lost);
+        for (ShardedStores.Survivor survivor : survivors) {
+            survivor.recover();
+        }
+
+        Backup after = create();
+        assertRestores(after.clusterRevision());
+        assertThat(catalog().root().backups()).endsWith(before, after);
+        run = run();
+        long later = write();
+        step(run);
+        assertThat(notes).noneMatch(note -> note.contains("failed"));
+        assertThat(open().backupNames()).hasSize(3);
+        assertThat(ShardedSimulation.restored(open(), new Moment.AtRevision(cluster.incarnation, lost)))
+                .isEqualTo(then);
+        assertThat(ShardedSimulation.restored(open(), Moment.LATEST)).isEqualTo(cluster.expected(later));
+
+        cluster.split("c"); // The id of the lost shard is free again.
+        later = write();
+        step(run);
+        assertRestores(later);
+        assertThat(verify().passed()).isTrue();
+        assertThat(Prune.delete(open(), Duration.ZERO, context).kept()).containsExactly(after);
+        assertRestores(later);
+        assertThat(verify().passed()).isTrue();
+    }
+
+    @Test
+    void aBackupTakesNewHoldsIfAShardIsRecoveredMeanwhile() throws IOException {
+        shard();
+        ShardedStores.Survivor survivor = cluster.cutOff(1);
+        write();
+        beforeHold(3, survivor::recover);
+
+        assertRestores(create().clusterRevision());
+        assertThat(notes).anyMatch(note -> note.contains("continues with a new hold"));
     }
 
     @Test

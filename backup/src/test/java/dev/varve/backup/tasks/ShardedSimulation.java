@@ -169,7 +169,7 @@ final class ShardedSimulation implements AutoCloseable {
             any(cluster.members()).down = random.nextInt(4) == 0;
         } else if (choice < 73) {
             trace.add("a log is gone");
-            cluster.loseLog(any(cluster.groups()));
+            cluster.leaveLogTo(any(cluster.groups()), random.nextInt(4) - 1);
         } else if (choice < 82) {
             pass(Duration.ofSeconds(random.nextInt(random.nextInt(5) == 0 ? 900 : 40)));
         } else if (choice < 84 && !commands.running().isEmpty()) {
@@ -324,18 +324,17 @@ final class ShardedSimulation implements AutoCloseable {
                 .isEmpty();
     }
 
-    /** Builds the stores, as a restore does. */
     private Map<String, String> restored(Moment moment) throws IOException {
+        return restored(OpenRepository.open(bucket.copy(), null), moment);
+    }
+
+    /** Builds the stores, as a restore does. */
+    static Map<String, String> restored(OpenRepository repository, Moment moment) throws IOException {
         Environment target = SimulatedEnvironment.create(7).environment();
         target.files().createDirectories(Scene.WORK);
         Map<String, String> all = new TreeMap<>();
         try (RestoredKeys keys = RestoredKeys.open(
-                OpenRepository.open(bucket.copy(), null),
-                target,
-                Scene.WORK,
-                RestoreOptions.to(moment),
-                new byte[0],
-                ProgressListener.NONE)) {
+                repository, target, Scene.WORK, RestoreOptions.to(moment), new byte[0], ProgressListener.NONE)) {
             do {
                 for (RestoredKey key = keys.next(); key != null; key = keys.next()) {
                     all.put(

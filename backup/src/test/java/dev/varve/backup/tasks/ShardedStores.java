@@ -25,6 +25,7 @@ import dev.varve.storage.files.Founding;
 import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.CommitRevision;
+import dev.varve.storage.format.Epochs;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -32,9 +33,9 @@ import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.SplitMark;
-import dev.varve.storage.io.Environment;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogEntry;
+import dev.varve.storage.log.LogState;
 import dev.varve.storage.manifest.ManifestState;
 import dev.varve.testkit.SimulatedClock;
 import dev.varve.testkit.SimulatedEnvironment;
@@ -72,7 +73,6 @@ public final class ShardedStores implements AutoCloseable {
     public static final long INCARNATION = 0x5eed_0000_0000_0077L;
 
     private static final Path DATA = Path.of("/data");
-    private static final long TERM = 1;
 
     /** The stores flush only for a hold or a split. */
     private static final StoreOptions OPTIONS = Server.OPTIONS.withMemtableBytes(1 << 20);
@@ -80,8 +80,6 @@ public final class ShardedStores implements AutoCloseable {
     final long incarnation;
 
     private final SimulatedClock clock;
-    private final Environment environment;
-    private final ShardDirectories directories;
     private final NavigableMap<Integer, Group> groups = new TreeMap<>();
 
     /** The changes of each commit revision. An empty value stands for a delete. */
@@ -90,8 +88,8 @@ public final class ShardedStores implements AutoCloseable {
     /** When each commit revision was acknowledged. */
     private final NavigableMap<Instant, Long> acknowledged = new TreeMap<>();
 
-    /** What the checkpoints of holds contain, by their shard and index. */
-    private final Map<List<Long>, Map<String, String>> checkpoints = new HashMap<>();
+    /** What the checkpoints of holds contain, by their shard and last entry. */
+    private final Map<List<Object>, Map<String, String>> checkpoints = new HashMap<>();
 
     private final List<Member> members = new ArrayList<>();
     private int attempts;
@@ -100,14 +98,26 @@ public final class ShardedStores implements AutoCloseable {
     int openHolds;
 
     private final class Group {
+        final SimulatedEnvironment disk;
         final Store store;
         final Set<Spanning> prepared = new HashSet<>();
         Descriptor descriptor;
         int leader;
+        long term = 1;
         boolean logIsGone;
 
-        Group(Store store, Descriptor descriptor, int leader) {
-            this.store = store;
+        /** The node that has the entries which the leader lacks; -1 if there is none. */
+        int follower = -1;
+
+        /** The last of these entries. */
+        long goneIndex;
+
+        Group(SimulatedEnvironment disk, Descriptor descriptor, int leader) {
+            int id = descriptor.id();
+            Path directory = id == 0 ? DATA : new ShardDirectories(disk.environment(), DATA).path(id);
+            this.disk = disk;
+            this.store =
+                    Store.member(directory, OPTIONS, disk.environment(), () -> new Founding("a", incarnation, false));
             this.descriptor = descriptor;
             this.leader = leader;
         }
@@ -127,7 +137,7 @@ public final class ShardedStores implements AutoCloseable {
             FrameEncoder stamped =
                     !descriptor.isSharded() ? frames : frames.frames() == 0 ? stamp.encode() : frames.behind(stamp);
             LogEntry entry = new LogEntry(
-                    type, state.log().lastIndex() + 1, TERM, now, state.visibleRevision() + 1, stamped.payload());
+                    type, state.log().lastIndex() + 1, term, now, state.visibleRevision() + 1, stamped.payload());
             state.apply(entry, state.log().append(List.of(entry))[0]);
             state.publish();
             return state.visibleRevision();
@@ -161,9 +171,8 @@ public final class ShardedStores implements AutoCloseable {
     ShardedStores(SimulatedClock clock, long seed, long incarnation) throws IOException {
         this.incarnation = incarnation;
         this.clock = clock;
-        this.environment = new SimulatedEnvironment(new SimulatedFileSystem(), clock, seed).environment();
-        this.directories = new ShardDirectories(environment, DATA);
-        Group root = new Group(open(DATA), Descriptor.UNSHARDED, 0);
+        Group root =
+                new Group(new SimulatedEnvironment(new SimulatedFileSystem(), clock, seed), Descriptor.UNSHARDED, 0);
         groups.put(0, root);
         root.append(
                 RecordType.CONFIGURATION,
@@ -173,10 +182,6 @@ public final class ShardedStores implements AutoCloseable {
         for (int number = 0; number < 3; number++) {
             members.add(new Member(number));
         }
-    }
-
-    private Store open(Path directory) {
-        return Store.member(directory, OPTIONS, environment, () -> new Founding("a", incarnation, false));
     }
 
     private static byte[] bytes(String text) {
@@ -231,8 +236,9 @@ public final class ShardedStores implements AutoCloseable {
         Descriptor first = after.first(after.children().getLast());
         parent.write(new SplitMark(id, null).addTo(first.addTo(after.addTo(new FrameEncoder(0)))), 0);
         parent.descriptor = after;
-        parent.store.state().linkChild(directories);
-        Group child = new Group(open(directories.path(id)), first, parent.leader);
+        parent.store.state().linkChild(new ShardDirectories(parent.disk.environment(), DATA));
+        Group child = new Group(parent.disk, first, parent.leader);
+        child.term = parent.term;
         groups.put(id, child);
         trim(parent);
         trim(child);
@@ -260,6 +266,63 @@ public final class ShardedStores implements AutoCloseable {
     /** Lets the next request for new entries of a group fail. */
     public void loseLog(int shard) {
         group(shard).logIsGone = true;
+    }
+
+    /** Like {@link #loseLog}, but the follower on a node still has these entries, unless that is -1. */
+    void leaveLogTo(int shard, int member) {
+        group(shard).logIsGone = true;
+        group(shard).follower = member;
+        group(shard).goneIndex = group(shard).store.state().log().lastIndex();
+    }
+
+    /** Returns a replica of a group that gets no further entry. No write across shards may be unfinished. */
+    public Survivor cutOff(int shard) throws IOException {
+        return new Survivor(group(shard));
+    }
+
+    /** A replica that lags, until its group loses all others. */
+    public final class Survivor {
+
+        private final Descriptor descriptor;
+        private final long revision;
+        private final SimulatedFileSystem files;
+
+        private Survivor(Group group) throws IOException {
+            group.store.state().flush();
+            group.store.state().awaitMerged();
+            this.descriptor = group.descriptor;
+            this.revision = group.store.state().visibleRevision();
+            this.files = new SimulatedFileSystem(group.disk.files().disk().copy());
+        }
+
+        /** Begins a new epoch. The later writes and splits of the group are lost, also in the model. */
+        public void recover() throws IOException {
+            Group old = group(descriptor.id());
+            old.store.close();
+            for (Descriptor.Child child : old.descriptor.children()) {
+                if (descriptor.children().stream().noneMatch(known -> known.id() == child.id())) {
+                    group(child.id()).store.close();
+                    groups.remove(child.id());
+                }
+            }
+            writes.tailMap(revision, false)
+                    .values()
+                    .forEach(changes -> changes.keySet().removeIf(key -> descriptor.has(bytes(key))));
+            Group group = new Group(new SimulatedEnvironment(files, clock, revision), descriptor, old.leader);
+            group.term = Epochs.firstTerm(Epochs.of(old.term) + 1);
+            groups.put(descriptor.id(), group);
+            StateMachine state = group.store.state();
+            LogState end = state.log().state();
+            LogEntry entry = new LogEntry(
+                    RecordType.CONFIGURATION,
+                    end.lastIndex() + 1,
+                    group.term,
+                    end.timeMicros(),
+                    end.nextRevision(),
+                    RaftConfiguration.alone(group.store.nodeId()).toFrame().payload());
+            state.apply(entry, state.log().append(List.of(entry))[0]);
+            state.publish();
+        }
     }
 
     void keepLog(int shard) {
@@ -360,8 +423,8 @@ public final class ShardedStores implements AutoCloseable {
     }
 
     /** Returns the keys and values in the checkpoint of a hold. */
-    Map<String, String> checkpoint(int shard, long index) {
-        return Objects.requireNonNull(checkpoints.get(List.of((long) shard, index)));
+    Map<String, String> checkpoint(int shard, EntryMark last) {
+        return Objects.requireNonNull(checkpoints.get(List.of(shard, last)));
     }
 
     /** True if a key belonged to a group when only some groups existed. */
@@ -385,6 +448,10 @@ public final class ShardedStores implements AutoCloseable {
     public final class Member implements BackupSource {
         private final int number;
         boolean down;
+
+        /** The requests that have come while it was down. */
+        int unanswered;
+
         volatile @Nullable BackupStatus status;
 
         /** Runs before each request for a hold. */
@@ -401,6 +468,7 @@ public final class ShardedStores implements AutoCloseable {
 
         private Group reach(int shard, boolean asLeader) throws UnavailableException {
             if (down) {
+                unanswered++;
                 throw new UnavailableException(UnavailableException.Reason.SILENT, address() + " is down.", null);
             }
             Group group = groups.get(shard);
@@ -437,8 +505,7 @@ public final class ShardedStores implements AutoCloseable {
             group.store.state().flush();
             group.store.state().awaitMerged();
             try (Hold hold = new StoreSource(group.store).hold()) {
-                checkpoints.put(
-                        List.of((long) shard, hold.state().madeCheckpoint().appliedIndex()), keys);
+                checkpoints.put(List.of(shard, EntryMark.of(hold.state().madeCheckpoint())), keys);
                 Map<BackupFile, byte[]> contents = new HashMap<>();
                 for (BackupFile file : hold.files()) {
                     contents.put(file, hold.read(file, 0).readAllBytes());
@@ -465,10 +532,29 @@ public final class ShardedStores implements AutoCloseable {
                 group.write(new FrameEncoder(0), 0);
             }
             Log log = group.store.state().log();
-            if (group.logIsGone && afterIndex < log.lastIndex()) {
-                group.logIsGone = false;
+            if (group.logIsGone && afterIndex < (group.follower < 0 ? log.lastIndex() : group.goneIndex)) {
+                group.logIsGone = group.follower >= 0;
                 throw new LogGoneException("The entries are gone.");
             }
+            return answer(log, afterIndex, now, now);
+        }
+
+        /** The cluster time of a follower is an hour off. */
+        @Override
+        public LogAnswer staleLog(int shard, long afterIndex) throws IOException {
+            var _ = reach(0, false);
+            Group group = groups.get(shard);
+            if (group == null || group.follower != number) {
+                throw new UnavailableException(
+                        UnavailableException.Reason.NO_REPLICA, address() + " has no replica.", null);
+            }
+            group.logIsGone = false;
+            group.follower = -1;
+            long now = Times.micros(clock.instant());
+            return answer(group.store.state().log(), afterIndex, now, now + 3_600_000_000L);
+        }
+
+        private LogAnswer answer(Log log, long afterIndex, long wallMicros, long clusterMicros) throws IOException {
             List<LogEntry> entries = new ArrayList<>();
             for (long index = afterIndex + 1; index <= log.lastIndex(); index++) {
                 entries.add(Objects.requireNonNull(log.entry(index)));
@@ -476,11 +562,12 @@ public final class ShardedStores implements AutoCloseable {
             EntryMark previous = afterIndex < log.firstIndex()
                     ? new EntryMark(afterIndex, 0, 0)
                     : EntryMark.of(Objects.requireNonNull(log.entry(Math.min(afterIndex, log.lastIndex()))));
-            return new LogAnswer(incarnation, previous, entries, true, now, now);
+            return new LogAnswer(incarnation, previous, entries, true, wallMicros, clusterMicros);
         }
 
         @Override
-        public void report(BackupStatus next) {
+        public void report(BackupStatus next) throws IOException {
+            var _ = reach(0, false);
             status = next;
         }
 

@@ -88,7 +88,7 @@ public final class NodeSource implements BackupSource {
     }
 
     private NodeSource(NodeRequests node, NodeSource like) {
-        this.label = null;
+        this.label = like.label;
         this.node = node;
         this.holdTarget = like.holdTarget;
         this.logTimeout = like.logTimeout;
@@ -251,13 +251,19 @@ public final class NodeSource implements BackupSource {
 
     @Override
     public LogAnswer log(int shard, long afterIndex, boolean raise) throws IOException {
+        return log(shard, afterIndex, raise ? "&" + QueryParameters.RAISE + "=true" : "");
+    }
+
+    @Override
+    public LogAnswer staleLog(int shard, long afterIndex) throws IOException {
+        return log(shard, afterIndex, "&" + QueryParameters.STALE + "=true");
+    }
+
+    /** @param option a query parameter that only a cluster with shards gets, or nothing */
+    private LogAnswer log(int shard, long afterIndex, String option) throws IOException {
         String target = Routes.BACKUP_LOG + "?" + QueryParameters.FROM + "=" + afterIndex + logTimeout;
         boolean large = hasMoreLog.remove(shard);
-        InputStream body = send(
-                shard,
-                group -> node.readLog(
-                        target + group + (raise && !group.isEmpty() ? "&" + QueryParameters.RAISE + "=true" : ""),
-                        large));
+        InputStream body = send(shard, group -> node.readLog(target + group + (group.isEmpty() ? "" : option), large));
         try (body) {
             LogAnswer answer = answer(new BackupLog.Reader(body));
             if (!answer.complete()) {

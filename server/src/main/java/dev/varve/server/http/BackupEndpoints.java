@@ -42,7 +42,12 @@ final class BackupEndpoints {
                     .only(QueryParameters.TIMEOUT),
             read(Routes.BACKUP_FILE, BackupEndpoints::file).only(QueryParameters.OFFSET, QueryParameters.TIMEOUT),
             read(Routes.BACKUP_LOG, BackupEndpoints::log)
-                    .only(QueryParameters.SHARD, QueryParameters.FROM, QueryParameters.RAISE, QueryParameters.TIMEOUT),
+                    .only(
+                            QueryParameters.SHARD,
+                            QueryParameters.FROM,
+                            QueryParameters.RAISE,
+                            QueryParameters.STALE,
+                            QueryParameters.TIMEOUT),
             Endpoint.read(Routes.BACKUP_STATUS, Permission.MONITOR, OperationKind.OTHER, BackupEndpoints::progress)
                     .only(QueryParameters.NODES, QueryParameters.TIMEOUT),
             change(Routes.BACKUP_STATUS, "PUT", BodyRule.DOCUMENT, parameters -> BackupEndpoints::report)
@@ -139,11 +144,14 @@ final class BackupEndpoints {
     private static Endpoint.Handler log(Parameters parameters) {
         Integer shard = shard(parameters);
         boolean raise = parameters.flag(QueryParameters.RAISE);
+        boolean stale = parameters.flag(QueryParameters.STALE);
         long from = position(QueryParameters.FROM, parameters.text(QueryParameters.FROM));
         return (connection, request, body) -> await(
                 connection,
                 request,
-                backups(connection).log(request.caller(), shard, from, raise, request.deadlineNanos()),
+                stale
+                        ? backups(connection).staleLog(request.caller(), shard, from)
+                        : backups(connection).log(request.caller(), shard, from, raise, request.deadlineNanos()),
                 entries -> download(connection, request, entries),
                 unwanted -> {});
     }

@@ -27,6 +27,7 @@ import dev.varve.sharding.Shards;
 import dev.varve.storage.io.Environment;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -37,6 +38,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class BackupService {
 
+    /** A running archiver reports more often than this. */
+    private static final long ARCHIVER_NANOS = TimeUnit.MINUTES.toNanos(1);
+
     private final ServedStore served;
     private final ReadPool pool;
     private final AuditLog audit;
@@ -45,6 +49,9 @@ public final class BackupService {
     private final BackupRate rate;
 
     private final Journal journal;
+
+    /** When an archiver has last reported to this node; null if none has. */
+    private volatile @Nullable Long archivedNanos;
 
     @SuppressWarnings("exports") // Environment is exported only to some modules.
     public BackupService(ServedStore served, ReadPool pool, AuditLog audit, Journal journal, Environment environment) {
@@ -56,6 +63,25 @@ public final class BackupService {
         this.rate = new BackupRate(environment.ticker());
 
         served.addListener(rate);
+        ShardHost host = served.shards();
+        if (host != null) {
+            host.listen(new NewShards());
+        }
+    }
+
+    /** An archiver learns of a split only from the parent's log. The child must keep its own until then. */
+    private final class NewShards implements ShardHost.Listener {
+
+        @Override
+        public void started(ShardReplica replica) {
+            Long last = archivedNanos;
+            if (replica.shard() != 0 && last != null && environment.ticker().nanos() - last < ARCHIVER_NANOS) {
+                replica.store().state().log().archives().expect();
+            }
+        }
+
+        @Override
+        public void ended(ShardReplica replica) {}
     }
 
     /**
@@ -143,6 +169,13 @@ public final class BackupService {
         return result;
     }
 
+    /** Like {@link #log}, but any replica answers with the entries that it has applied. A new leader may lack them. */
+    public CompletableFuture<BackupBody> staleLog(Caller caller, @Nullable Integer shard, long from) {
+        Replica replica = replica(caller, shard);
+        long wallMicros = environment.wallMicros();
+        return onPool(() -> ArchiveLog.read(replica.store(), caller.name(), from, wallMicros, shard != null));
+    }
+
     private Replica replica(Caller caller, @Nullable Integer shard) {
         caller.require(Permission.BACKUP);
         ShardHost host = served.shards();
@@ -181,6 +214,7 @@ public final class BackupService {
         }
         ShardHost host = served.shards();
         if (report.progress().archive() != null && host != null) {
+            archivedNanos = environment.ticker().nanos();
             host.replicas().stream()
                     .filter(replica -> replica.leadingTerm() == 0)
                     .forEach(replica -> replica.store().state().log().archives().expect());

@@ -35,8 +35,11 @@ public final class NodeResources {
     /** The limit for the filters of tables is the memory budget divided by this number. */
     private static final int FILTERS_DIVISOR = 4;
 
-    private static final long HEAP_BYTES_OF_A_REPLICA = 12 << 20;
-    private static final int REPLICAS_MAX = 64;
+    /** The heap that a node must have for each replica of a shard. */
+    public static final long HEAP_BYTES_OF_A_REPLICA = 12 << 20;
+
+    /** The most replicas of shards on a node with any heap. */
+    public static final int REPLICAS_MAX = 64;
 
     private final Environment environment;
     private final Path root;
