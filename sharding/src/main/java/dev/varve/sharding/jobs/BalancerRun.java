@@ -42,6 +42,9 @@ final class BalancerRun {
 
     private CompletableFuture<?> voteChange = CompletableFuture.completedFuture(null);
 
+    /** The node of that change. */
+    private String voteNode = "";
+
     /** The catalogue after the last plan. Any change of it makes the next plan due. */
     private @Nullable Catalogue planned;
 
@@ -77,8 +80,17 @@ final class BalancerRun {
         return report;
     }
 
-    /** Takes note of a survey, and makes a plan if one is due. */
-    void round(Picture picture) {
+    /** Returns the node whose vote is being changed, if there is one. It is no member of the root for a moment. */
+    List<String> changingVotes() {
+        return voteChange.isDone() ? List.of() : List.of(voteNode);
+    }
+
+    /**
+     * Takes note of a survey, and makes a plan if one is due.
+     *
+     * @param changesVote true if a vote was being changed when the survey began. Its voters may then be out of date
+     */
+    void round(Picture picture, boolean changesVote) {
         List<Catalogue.Change> removed = jobs.catalogue().drained().stream()
                 .filter(node ->
                         !picture.nodes().contains(node) && host.members().isRemoved(node))
@@ -96,7 +108,7 @@ final class BalancerRun {
                 || searches.values().stream().anyMatch(search -> search.key.isDone());
         Job ofRoot = catalogue.jobOf(Descriptor.ROOT);
         if (isDue && root != null && ofRoot == null && catalogue.isEnabled()) {
-            boolean rootChanges = !voteChange.isDone() || host.members().admitsNode();
+            boolean rootChanges = changesVote || host.members().admitsNode();
             plan(memory.picture(catalogue, picture, root, rootChanges, host.members()::staysLearner), picture);
             planned = jobs.catalogue();
             dueNanos = now + interval(catalogue.balancing()).toNanos();
@@ -148,9 +160,11 @@ final class BalancerRun {
                 memory.transferred(lead.shard(), picture.nowMicros());
                 var _ = logged(step, jobs.send(new Order.Transfer(lead.from(), lead.shard(), lead.to())));
             }
-            case Plan.Vote vote ->
+            case Plan.Vote vote -> {
+                voteNode = vote.node();
                 voteChange =
                         logged(step, NodeCalls.ended(done -> host.members().setVote(vote.node(), vote.votes(), done)));
+            }
         }
         return List.of();
     }

@@ -243,13 +243,14 @@ final class ShardJobs {
                     "the leader cannot read the catalogue of shards; nothing was changed. Let another node lead, with"
                             + " 'varve cluster transfer'");
         } else if (!requests.isEmpty() || keeper.catalogue().isEnabled()) {
-            Picture picture = survey.take().join();
+            List<String> changing = Objects.requireNonNull(balancer).changingVotes();
+            Picture picture = survey.take(changing).join();
             while (!requests.isEmpty()) {
                 decide(requests.element(), picture);
                 requests.remove();
             }
             continueRecoveries(picture);
-            balance(picture);
+            balance(picture, !changing.isEmpty());
             keeper.catalogue().runningJobs().forEach(job -> advance(job.shard(), picture));
             for (int shard : keeper.catalogue().shards()) {
                 if (keeper.catalogue().jobOf(shard) == null) {
@@ -260,9 +261,9 @@ final class ShardJobs {
     }
 
     /** No fault of the balancer may hold up the jobs. */
-    private void balance(Picture picture) {
+    private void balance(Picture picture, boolean changesVote) {
         try {
-            Objects.requireNonNull(balancer).round(picture);
+            Objects.requireNonNull(balancer).round(picture, changesVote);
         } catch (StoreException e) {
             throw e;
         } catch (RuntimeException e) {

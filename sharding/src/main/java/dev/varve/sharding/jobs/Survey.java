@@ -25,6 +25,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Makes the report of this node, and collects those of all nodes into a {@link Picture}. Thread-safe. */
@@ -67,10 +68,17 @@ final class Survey {
 
     /** Asks all nodes. May wait for the disk, but not for them. */
     CompletableFuture<Picture> take() {
+        return take(List.of());
+    }
+
+    /** @param further nodes of the cluster that the root may lack for a moment */
+    CompletableFuture<Picture> take(List<String> further) {
         long nowMicros = root(host).timeMicros();
         NodeReport own = own();
-        List<String> nodes =
+        List<String> members =
                 Objects.requireNonNull(own.replicas().get(Descriptor.ROOT)).memberNodes();
+        List<String> nodes =
+                Stream.concat(members.stream(), further.stream()).distinct().toList();
         Map<String, NodeReport> reports = new ConcurrentHashMap<>(Map.of(host.node(), own));
         silent.retainAll(nodes);
         CompletableFuture<?>[] answers = nodes.stream()
