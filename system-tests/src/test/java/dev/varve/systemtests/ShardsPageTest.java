@@ -32,13 +32,17 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** Runs every line of docs/operations/shards.md. The nodes are processes, and the other commands run in this one. */
+/**
+ * Runs every line of shards.md and growing.md in docs/operations. The nodes are processes, and the other commands run
+ * in this one.
+ */
 @Tag("proof")
 @Timeout(600)
 @Execution(ExecutionMode.SAME_THREAD)
 class ShardsPageTest {
 
     private static final Path PAGE = Path.of("../docs/operations/shards.md");
+    private static final Path GROWING = Path.of("../docs/operations/growing.md");
     private static final List<String> JVM = List.of("-Xmx160m", "-XX:TieredStopAtLevel=1");
     private static final List<String> KEYS = List.of("apple", "kiwi", "melon", "orange", "plum", "tomato");
 
@@ -59,12 +63,13 @@ class ShardsPageTest {
         }
     }
 
-    /** Returns the commands of the page, without the name of the program. */
-    private List<String> lines() throws IOException {
+    /** Returns the commands of a page, without the name of the program. */
+    private List<String> lines(Path page) throws IOException {
         return Pattern.compile("(?s)```sh\n(.*?)```")
-                .matcher(Files.readString(PAGE))
+                .matcher(Files.readString(page))
                 .results()
                 .flatMap(block -> block.group(1).lines())
+                .filter(line -> !line.startsWith("mvn "))
                 .map(line -> line.replaceFirst("^varve ", "")
                         .replaceFirst(" +#.*", "")
                         .replace("/mnt/backup", path("backup"))
@@ -122,8 +127,8 @@ class ShardsPageTest {
     }
 
     @Test
-    void aTrialHasFourShardsOnFiveNodesAndKeepsThem() throws Exception {
-        String line = lines().getFirst();
+    void aTrialHasFourShardsOnFiveNodesKeepsThemAndDrainsANode() throws Exception {
+        String line = lines(PAGE).getFirst();
         List<String> shards =
                 start(line).lines().filter(each -> each.startsWith("shard ")).toList();
 
@@ -142,7 +147,23 @@ class ShardsPageTest {
         stop();
 
         assertThat(start(line)).contains(shards).doesNotContain("Job ");
+        runGrowing();
         KEYS.forEach(key -> assertThat(succeed("get " + key)).startsWith(key));
+    }
+
+    private void runGrowing() throws IOException {
+        for (String line : lines(GROWING)) {
+            succeed(line);
+            if (line.startsWith("cluster drain")) {
+                assertThat(succeed(line + " --stop")).contains("can get replicas again");
+                assertThat(succeed(line)).contains("has no replica and no vote");
+            }
+        }
+        ShardStatus status = ShardStatus.parse(succeed("shards list -o json"));
+        assertThat(status.nodes()).map(ShardStatus.Node::name).containsExactlyInAnyOrder("n1", "n2", "n3", "n4");
+        assertThat(status.balancer())
+                .extracting("paused", "maxShardBytes", "replaceAfterSeconds", "restSeconds")
+                .containsExactly(false, 4L << 30, 1800L, 300L);
     }
 
     @Test
@@ -150,7 +171,7 @@ class ShardsPageTest {
         start("dev-cluster --nodes 4");
         KEYS.forEach(key -> succeed("put " + key + " " + key.repeat(200)));
 
-        List<String> lines = lines();
+        List<String> lines = lines(PAGE);
         for (String line : lines.subList(1, lines.size())) {
             succeed(line.startsWith("shards move") ? withNodesOfThisCluster(line) : line);
         }
