@@ -73,13 +73,14 @@ final class ClusterArchiver {
         ClusterArchiver archiver = new ClusterArchiver(repository, destination, nodes, context);
         Backup newest = Lineage.read(repository).newestBackup(repository);
         if (newest != null) {
-            archiver.root.continueAfter(newest);
-            for (int shard : repository.shards()) {
+            List<Integer> shards = repository.shards();
+            archiver.root.continueAfter(newest, !shards.isEmpty());
+            for (int shard : shards) {
                 OpenRepository objects = repository.shard(shard);
                 Backup own = Lineage.read(objects).newestBackup(objects, OptionalLong.of(newest.incarnation()));
                 if (own != null) {
                     LogArchiver group = archiver.add(shard);
-                    group.continueAfter(own);
+                    group.continueAfter(own, true);
                     if (isLost(group, newest)) {
                         archiver.groups.remove(shard);
                     }

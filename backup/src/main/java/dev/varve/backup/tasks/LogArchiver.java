@@ -157,11 +157,15 @@ final class LogArchiver {
         this.context = context;
     }
 
-    /** Finds the end of the newest timeline. Called before any other method. */
-    void continueAfter(Backup newest) throws IOException {
+    /**
+     * Finds the end of the newest timeline. Called before any other method.
+     *
+     * @param sharded true if each backup begins a timeline. That of an unfinished backup continues nothing
+     */
+    void continueAfter(Backup newest, boolean sharded) throws IOException {
         incarnation = newest.incarnation();
         spare = newest;
-        Position end = resume(newest);
+        Position end = resume(newest, sharded ? newest.revision() : Long.MAX_VALUE);
         position = end;
         writtenRevision.set(end == null ? 0 : end.settledRevision());
     }
@@ -185,13 +189,19 @@ final class LogArchiver {
         return current;
     }
 
-    /** Continues the timeline of the backup's incarnation that ends last in history, whatever its name says. */
-    private @Nullable Position resume(Backup newest) throws IOException {
+    /**
+     * Continues the timeline of the backup's incarnation that ends last in history, whatever the time in its name.
+     *
+     * @param lastBegin timelines that begin after this revision are left out
+     */
+    private @Nullable Position resume(Backup newest, long lastBegin) throws IOException {
         List<Position> ends = new ArrayList<>();
         List<PieceName> names = new ArrayList<>();
         for (Timeline timeline : Timeline.list(repository.objects()).reversed()) {
-            List<StoredPiece> group =
-                    timeline.name().incarnation() == newest.incarnation() ? lastGroup(timeline) : List.of();
+            BackupName name = timeline.name();
+            List<StoredPiece> group = name.incarnation() == newest.incarnation() && name.revision() <= lastBegin
+                    ? lastGroup(timeline)
+                    : List.of();
             if (group.isEmpty()) {
                 continue;
             }

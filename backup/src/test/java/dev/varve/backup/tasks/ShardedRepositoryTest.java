@@ -255,6 +255,26 @@ class ShardedRepositoryTest {
     }
 
     @Test
+    void aRunContinuesItsOwnArchiveAndNotTheLogsOfAnUnfinishedBackup() throws IOException {
+        shard();
+        step(run());
+        long since = write();
+        clock.advance(INTERVAL);
+        write();
+        Repository full = new WatchedRepository(repository, clock).watchedBy(call -> {
+            if (call.matches("put .*files/.*")) {
+                throw new IOException("The bucket is full.");
+            }
+        });
+        assertThatThrownBy(() -> create(full)).hasMessage("The bucket is full.");
+
+        step(run());
+
+        assertThat(open().backupNames()).hasSize(1);
+        assertRestoresAllFrom(since);
+    }
+
+    @Test
     void idleShardsAreRaisedOnlyWhileOthersAreWritten() throws IOException {
         shard();
         BackupRun run = run();
