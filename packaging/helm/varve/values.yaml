@@ -13,7 +13,7 @@ image:
 replicas: 3
 
 shards:
-  # Divides the keys among the nodes. Once they are divided, false does not undo that.
+  # Divides the keys among the nodes. Keep it true afterwards: false does not undo that, but drops the zones.
   enabled: false
   # How many nodes hold each shard: 3 or 5. Later changes have no effect.
   replicas: 3

@@ -66,9 +66,9 @@ class Container:
         self.read_only = [mount.directory for mount in mounts.values() if mount.read_only]
         self.before = self.read_only_files()
         environment = {key: local(value) for key, value in variables.items()}
-        # The processes are short-lived, so the optimizing compiler would only take processor time.
+        # The processes are short-lived, so the warm-up and the optimizing compiler would only take processor time.
         environment["VARVE_JAVA_OPTS"] = (f"-Djdk.net.hosts.file={network.hosts} -Djava.io.tmpdir={local('/tmp')}"
-                                          " -XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
+                                          " -Dvarve.warm-up=false -XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
         self.process, self.log = bench.start(name, [local(word) for word in command], environment)
 
     def read_only_files(self) -> dict[Path, int]:

@@ -1,11 +1,12 @@
-"""A release with shards grows to six pods, shrinks to five, and is restored."""
+"""A release with shards restarts, grows to six pods, shrinks to five, and is restored."""
 
 import json
+import shutil
 import ssl
 from collections.abc import Callable
 
 from .release import BACKUP, Release
-from .scenarios import REPOSITORY, certificates, first_secrets, incarnation, start_all, start_backup
+from .scenarios import REPOSITORY, certificates, first_secrets, incarnation, restart_under_load, start_all, start_backup
 from .tools import Bench, Json, step
 
 BOUNDARIES = ("key/2", "key/4", "key/6")
@@ -45,20 +46,24 @@ def change(release: Release, path: str) -> None:
 
 
 def test(bench: Bench) -> None:
+    _, used, free = shutil.disk_usage(bench.work)
+    assert used < 0.55 * (used + free), "the balancer spreads replicas only to disks below 60 %: set TMPDIR to one"
     with step("  three pods with TLS enable shards by themselves"):
         release = Release(bench, first_secrets(bench) | {"varve-tls": certificates(bench, 6)}, {
             "shards": {"enabled": True}, "tls": {"secretName": "varve-tls"}, "memory": "512MiB", "preStopSeconds": 0,
             "backup": {"repository": REPOSITORY, "extraArgs": ["--interval=1s"]}})
         release.tls = ssl.create_default_context(cafile=bench.work / "ca.crt")
         release.zones = ZONES
-        start_all(release)
+        name = start_all(release)
         await_shards(release, "shards are enabled")
         change(release, "/v1/shards/balancer?paused=true&rest=1")
         for count, key in enumerate(BOUNDARIES, 2):
             change(release, f"/v1/shards/split?key={key}")
             await_shards(release, f"the split at {key} is done", lambda status: len(status["shards"]) == count)
-        change(release, "/v1/shards/balancer?paused=false")
 
+    release.upgrade({"bootstrap": False})
+    restart_under_load(release, name)
+    change(release, "/v1/shards/balancer?paused=false")
     with release.load():
         grow(release)
         shrink(release)
@@ -68,7 +73,7 @@ def test(bench: Bench) -> None:
 
 def grow(release: Release) -> None:
     with step("  three more pods get replicas, and each has the zone or the name of its machine"):
-        release.upgrade({"replicas": 6, "bootstrap": False})
+        release.upgrade({"replicas": 6})
         for node in release.nodes[3:]:
             release.start(node)
         release.await_complete()

@@ -21,7 +21,7 @@ server=$BASHPID
   {{- if .Values.tls.secretName }} VARVE_TLS_CA=/tls/ca.crt{{ end }}
   export VARVE_SECRET=$(tail -n 1 /data/admin-secret)
   [[ $(varve cluster status -o json) == *'"sharded":true'* ]] && break
-  varve shards enable --preview --yes --replicas={{ $replicas }} && break
+  varve shards enable --yes --replicas={{ $replicas }} && break
 done &
 set -- "$@" --zone="${ZONE:-$MACHINE}"
 {{ end -}}

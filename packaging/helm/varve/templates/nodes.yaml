@@ -13,10 +13,6 @@ spec:
   replicas: {{ int .Values.replicas }}
   # No pod is ready without a majority, so the pods must not wait for each other.
   podManagementPolicy: Parallel
-  {{- if $sharded }}
-  # A ready node may still have replicas of shards that catch up, so a rollout pauses before it stops the next one.
-  minReadySeconds: 30
-  {{- end }}
   selector:
     matchLabels: {{- include "varve.selector" $node | nindent 6 }}
   template:
