@@ -173,7 +173,7 @@ final class ShardOperator implements Runnable {
         if (drained != null) {
             stopDrain(drained, false);
         }
-        return status != null && drained == null;
+        return status != null && hasAllNodes(status) && drained == null;
     }
 
     /** Returns whether the balancer has been paused now. */
@@ -276,6 +276,7 @@ final class ShardOperator implements Runnable {
     boolean isWhole() throws InterruptedException {
         ShardStatus status = status();
         return status != null
+                && hasAllNodes(status)
                 && status.nodes().stream().allMatch(node -> node.answers() && (node.votes() || node.draining()))
                 && running(status).stream().allMatch(job -> job.kind().equals("move"))
                 && status.shards().stream().allMatch(shard -> shard.isWhole() && serving(shard) >= status.replicas());
@@ -290,6 +291,11 @@ final class ShardOperator implements Runnable {
                         .allMatch(shard -> shard.isWhole()
                                 && serving(shard) >= status.replicas()
                                 && serving(shard) == shard.replicas().size());
+    }
+
+    /** A node leaves the root for a moment to get or lose its vote. Without shards, the status names no node. */
+    private boolean hasAllNodes(ShardStatus status) {
+        return status.replicas() == 0 || status.nodes().size() == urls.size();
     }
 
     private static long serving(ShardStatus.Shard shard) {
@@ -321,8 +327,10 @@ final class ShardOperator implements Runnable {
     boolean mayReplace(String name) {
         ShardStatus status = last;
         ShardStatus.Balancer balancer = status == null ? null : status.balancer();
-        ShardStatus.Node node = status == null ? null : status.node(name);
-        return balancer != null && !balancer.paused() && node != null && node.replicas() > 0;
+        return status != null
+                && balancer != null
+                && !balancer.paused()
+                && status.shards().stream().anyMatch(shard -> shard.on(name) != null);
     }
 
     /** Returns how many jobs of a kind have succeeded that the balancer has not begun. */
