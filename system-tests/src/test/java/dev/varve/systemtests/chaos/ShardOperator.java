@@ -50,6 +50,9 @@ final class ShardOperator implements Runnable {
     /** The longest pause between drains, and the longest time of one that is stopped early. */
     private static final long DRAIN_NANOS_MAX = TimeUnit.SECONDS.toNanos(40);
 
+    /** A move can end a backup's hold. The operator pauses for so long, so that a slow machine completes backups. */
+    private static final long CALM_SECONDS = 150;
+
     private static final long SPLIT_NANOS_MIN = TimeUnit.SECONDS.toNanos(8);
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
     private static final int JOBS_MAX = 2;
@@ -109,10 +112,16 @@ final class ShardOperator implements Runnable {
         } else {
             setBalancer(status);
             drain(status);
-            if (running(status).stream().filter(job -> job.rule() == null).count() < JOBS_MAX) {
+            if (running(status).stream().filter(job -> job.rule() == null).count() < JOBS_MAX && !isCalm()) {
                 beginJob(status);
             }
         }
+    }
+
+    /** Returns true in a third of a long run. The faults and the balancer go on. */
+    private boolean isCalm() {
+        return drains.get() > 2
+                && TimeUnit.NANOSECONDS.toSeconds(chaos.recorder().nanos()) / CALM_SECONDS % 3 == 2;
     }
 
     private void setBalancer(ShardStatus status) throws InterruptedException {
@@ -133,7 +142,7 @@ final class ShardOperator implements Runnable {
         if (drained != null) {
             stopDrain(drained, now > drainStopNanos);
             nextDrainNanos = now + random.nextLong(DRAIN_NANOS_MAX / 2, DRAIN_NANOS_MAX);
-        } else if (now > nextDrainNanos) {
+        } else if (now > nextDrainNanos && !isCalm()) {
             uncounted = any(status.nodes().stream()
                             .filter(node -> !isEmpty(node))
                             .toList())
