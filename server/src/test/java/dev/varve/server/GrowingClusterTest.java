@@ -9,6 +9,8 @@ import dev.varve.storage.StoreOptions;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.IntSummaryStatistics;
 import java.util.List;
 import java.util.Locale;
@@ -26,7 +28,10 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -51,6 +56,8 @@ class GrowingClusterTest {
     private static final long ALL_BYTES = 4 << 20;
 
     private static final int VALUE_BYTES = 16 << 10;
+    private static final int RANDOM_PUTS = 600;
+    private static final Pattern LOGGED = Pattern.compile("(?m)^varve_log_synced_bytes_total (\\S+)");
     private static final int WRITERS = 2;
     private static final long WRITE_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
     private static final long IDLE_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
@@ -103,6 +110,53 @@ class GrowingClusterTest {
             checkLedger();
             assertThat(disks.values()).allMatch(disk -> disk.highestFullness() < 1);
         }
+    }
+
+    @Test
+    void theBusiestOfSixNodesLogsLittleMoreThanHalfOfWhatOneOfThreeDoes() throws IOException {
+        String[] boundaries = LongStream.range(1, 12)
+                .mapToObj(part -> "%08x".formatted((part << 32) / 12))
+                .toArray(String[]::new);
+        try (ShardedCluster _ = cluster.startSharded(boundaries)) {
+            double ofThree = logRandomPuts();
+            for (String node : List.of("d", "e", "f")) {
+                join(node);
+            }
+            order("POST /v1/shards/balancer?rest=2&paused=false");
+            awaitRest("twelve shards are balanced", status -> status.nodes().size() == 6 && isSpread(status));
+            double ofSix = logRandomPuts();
+
+            System.out.printf(
+                    Locale.ROOT, "the busiest of three nodes logs %.0f bytes, and of six %.0f%n", ofThree, ofSix);
+            assertThat(last.shards()).hasSize(12);
+            assertThat(ofThree).isGreaterThan(RANDOM_PUTS * VALUE_BYTES * 0.9);
+            assertThat(ofSix / ofThree).isLessThanOrEqualTo(0.65);
+        }
+    }
+
+    /** Returns how many bytes the busiest node logs meanwhile. */
+    private double logRandomPuts() throws IOException {
+        Map<String, Double> before = loggedBytes();
+        SplittableRandom random = new SplittableRandom(served.size());
+        String value = new String(value(0, VALUE_BYTES), ISO_8859_1);
+        for (int i = 0; i < RANDOM_PUTS; i++) {
+            Answer answer = request("PUT /put?key=" + key(random.nextInt()), value);
+            assertThat(answer.status()).as(answer::text).isIn(200, 204);
+        }
+        Map<String, Double> after = loggedBytes();
+        before.forEach((node, bytes) -> after.merge(node, -bytes, Double::sum));
+        return Collections.max(after.values());
+    }
+
+    private Map<String, Double> loggedBytes() throws IOException {
+        Map<String, Double> bytes = new HashMap<>();
+        for (String node : served) {
+            Matcher metric =
+                    LOGGED.matcher(cluster.call(node, "GET /metrics", null, "").text());
+            assertThat(metric.find()).isTrue();
+            bytes.put(node, Double.valueOf(metric.group(1)));
+        }
+        return bytes;
     }
 
     private static ServerOptions.Builder options(ServerOptions.Builder builder) {

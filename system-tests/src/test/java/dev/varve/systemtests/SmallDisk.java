@@ -40,6 +40,11 @@ final class SmallDisk implements AutoCloseable {
         return root;
     }
 
+    /** Returns the used part, from 0 to 1. The monitor keeps the disk from being busy when it is unmounted. */
+    synchronized double fullness() {
+        return 1 - (double) root.toFile().getUsableSpace() / root.toFile().getTotalSpace();
+    }
+
     void resize(int mebibytes) throws IOException, InterruptedException {
         assertThat(run("mount", "-o", "remount,size=" + mebibytes + "m", root.toString()))
                 .as("resizing " + root)
@@ -64,7 +69,7 @@ final class SmallDisk implements AutoCloseable {
     }
 
     @Override
-    public void close() {
+    public synchronized void close() {
         try {
             assertThat(run("umount", root.toString())).as("unmounting " + root).isTrue();
         } catch (IOException e) {
