@@ -16,7 +16,7 @@ import java.util.stream.LongStream;
 public final class Payload {
 
     /** The version of Redis 8.8. */
-    private static final int VERSION_MAX = 14;
+    static final int VERSION_MAX = 14;
 
     /** Valkey 9 counts from here. */
     static final int VALKEY_VERSION = 80;
@@ -41,9 +41,14 @@ public final class Payload {
     static long checksum(byte[] bytes, int length) {
         long crc = 0;
         for (int i = 0; i < length; i++) {
-            crc = CRC_OF_BYTE[(int) (crc ^ bytes[i]) & 0xff] ^ (crc >>> Byte.SIZE);
+            crc = extend(crc, bytes[i]);
         }
         return crc;
+    }
+
+    /** Returns the checksum with one more byte. */
+    static long extend(long crc, int next) {
+        return CRC_OF_BYTE[(int) (crc ^ next) & 0xff] ^ (crc >>> Byte.SIZE);
     }
 
     /** Ends the contents, and returns the payload. */

@@ -6,7 +6,9 @@ import dev.varve.commands.operations.Numbers;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.util.Objects;
 import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads numbers and strings.
@@ -122,17 +124,34 @@ public final class RdbInput {
     // ---- Strings ----
 
     public byte[] string() {
+        return Objects.requireNonNull(stringUpTo(Long.MAX_VALUE, _ -> {}));
+    }
+
+    /** Reads a string. If it is longer than so many bytes, skips it, reports its length, and returns null. */
+    byte @Nullable [] stringUpTo(long bytesMax, LongConsumer skipped) {
         int first = unsignedByte();
-        return switch (first) {
-            case 0xc0, 0xc1, 0xc2 -> Numbers.text(littleEndian(1 << (first - 0xc0)));
-            case 0xc3 -> {
-                long packedBytes = count();
-                long plainBytes = length();
-                require(plainBytes >= 0 && plainBytes / Lzf.RATIO_MAX <= packedBytes, Lzf.DAMAGED);
-                yield Lzf.expand(bytes(packedBytes), allocate(plainBytes));
-            }
-            default -> bytes(length(first));
-        };
+        if (first >= 0xc0 && first <= 0xc2) {
+            return Numbers.text(littleEndian(1 << (first - 0xc0)));
+        }
+        boolean isPacked = first == 0xc3;
+        long storedBytes = isPacked ? count() : available(length(first));
+        long plainBytes = isPacked ? length() : storedBytes;
+        require(plainBytes >= 0 && plainBytes / Lzf.RATIO_MAX <= storedBytes, Lzf.DAMAGED);
+        if (plainBytes > bytesMax) {
+            skip(storedBytes);
+            skipped.accept(plainBytes);
+            return null;
+        }
+        return isPacked ? Lzf.expand(bytes(storedBytes), allocate(plainBytes)) : bytes(storedBytes);
+    }
+
+    private void skip(long length) {
+        try {
+            in.skipNBytes(available(length));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        remainingBytes -= length;
     }
 
     byte[] bytes(long length) {
