@@ -13,9 +13,13 @@ module dev.varve.transfer {
             dev.varve.cli;
     exports dev.varve.transfer.csv to
             dev.varve.cli;
+    exports dev.varve.transfer.dump to
+            dev.varve.cli;
     exports dev.varve.transfer.exporter to
             dev.varve.cli;
     exports dev.varve.transfer.files to
+            dev.varve.cli;
+    exports dev.varve.transfer.follow to
             dev.varve.cli;
     exports dev.varve.transfer.importer to
             dev.varve.cli;

@@ -1,6 +1,7 @@
 package dev.varve.cli;
 
 import dev.varve.transfer.Meter;
+import dev.varve.transfer.follow.Display;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.concurrent.atomic.AtomicLong;
@@ -13,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * A bar on standard error with rate and time to go, where people look at it; nothing where they do not. Thread-safe;
  * close it before saying anything else.
  */
-public final class Progress implements Meter, AutoCloseable {
+public final class Progress implements Display.Task {
 
     private static final int WIDTH_CHARS = 100;
     private static final int UPDATE_MILLIS = 200;

@@ -61,26 +61,35 @@ public final class Outage {
      * @throws VarveException the failure itself, if another attempt would not help or the patience is at its end
      */
     public void pauseOrThrow(VarveException failure) {
-        if (!mayPass(failure)) {
+        if (!mayPass(failure) || !pause(sentence(failure))) {
             throw failure;
         }
+    }
+
+    /**
+     * Waits a moment before the next attempt. Returns false if the patience is at its end.
+     *
+     * @param trouble a sentence, which is shown if the outage begins with it
+     */
+    public boolean pause(String trouble) {
         synchronized (this) {
             long now = ticker.nanos();
             if (beganAt == null) {
                 beganAt = now;
                 if (wait.isPositive()) {
-                    say.accept(sentence(failure) + " Retrying for up to " + Wording.duration(wait) + ".");
+                    say.accept(trouble + " Retrying for up to " + Wording.duration(wait) + ".");
                 }
             }
             if (now - beganAt >= wait.toNanos()) {
-                throw failure;
+                return false;
             }
         }
         try {
             Thread.sleep(PAUSE);
+            return true;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw failure;
+            return false;
         }
     }
 

@@ -3,9 +3,10 @@
  * {@code cli}.
  *
  * <pre>
- * csv, json, files, redis      a package for each kind of data, with its sources and sinks
- * importer, exporter, text     the two directions, whatever the format, and the reading of text
- * this package                 what all share
+ * follow                          the commands of a Redis or of its log, each applied once
+ * csv, json, files, redis, dump   a package for each kind of data, with its sources and sinks
+ * importer, exporter, text        the two directions, whatever the format, and the reading of text
+ * this package                    what all share
  * </pre>
  *
  * <p>Both directions outlive a restart of the server: see {@link dev.varve.transfer.Outage}.

@@ -68,7 +68,7 @@ final class RunningServer {
         try (VarveClient client = connection.connect(url, ONCE)) {
             VarveClient.Page page = client.page(Routes.FINDINGS + "?nodes=all");
             if (page.status() == OK) {
-                return FindingsReport.parse(page.text());
+                return withMoves(FindingsReport.parse(page.text()), client);
             }
             ReceivedProblem problem =
                     ReceivedProblem.parse(page.status(), page.text().getBytes(StandardCharsets.UTF_8));
@@ -97,6 +97,15 @@ final class RunningServer {
                             + " --data DIR'."));
         }
         return null;
+    }
+
+    /** A broken server is not asked for keys, since it may let the request wait. */
+    private static FindingsReport withMoves(FindingsReport report, VarveClient client) {
+        List<Finding> found = new ArrayList<>(report.findings());
+        if (found.stream().noneMatch(finding -> finding.severity() == ERROR)) {
+            found.addAll(UnfinishedMove.check(client));
+        }
+        return new FindingsReport(found, report.nodes(), report.missing());
     }
 
     private static FindingsReport ofOlderServer(VarveClient client) {

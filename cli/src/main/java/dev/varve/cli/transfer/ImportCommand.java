@@ -10,19 +10,17 @@ import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
 import dev.varve.client.VarveClient;
 import dev.varve.transfer.Outage;
+import dev.varve.transfer.Wording;
+import dev.varve.transfer.dump.DumpFile;
+import dev.varve.transfer.follow.Move;
 import dev.varve.transfer.importer.Importer;
 import dev.varve.transfer.importer.Journal;
 import dev.varve.transfer.importer.Source;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
-import java.util.Arrays;
-import java.util.HexFormat;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -55,6 +53,12 @@ public final class ImportCommand implements Callable<Integer> {
     @Mixin
     private SourceOptions source = new SourceOptions();
 
+    @Mixin
+    private FollowOptions follow = new FollowOptions();
+
+    @Mixin
+    private RespOption resp = new RespOption();
+
     @Option(
             names = "--parallel",
             paramLabel = "N",
@@ -70,7 +74,9 @@ public final class ImportCommand implements Callable<Integer> {
                     + " with the same input.")
     private @Nullable Path resume;
 
-    @Option(names = "--restart", description = "Import everything again, whatever the journal records.")
+    @Option(
+            names = "--restart",
+            description = "Import everything again, whatever the journal or --follow has recorded.")
     private boolean restart;
 
     @Option(
@@ -92,6 +98,14 @@ public final class ImportCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         Usage.unlessWithin("--parallel", parallel, 1, PARALLEL_MAX, Object::toString);
+        if (follow.isGiven() || source.kind(console) == DumpFile.Kind.AOF) {
+            if (keepGoing || resume != null) {
+                throw new Usage("--follow and AOF files cannot be combined with --keep-going or --resume. They skip no"
+                        + " command, and keep their position in the target.");
+            }
+            Move.Options options = new Move.Options(wait, parallel, restart, false, false);
+            return new CommandImport(console, connection, resp, source, options).run(follow);
+        }
         try (Source items = source.open(console, connection, wait, keepGoing);
                 Journal journal = journal(source.fingerprint(items));
                 VarveClient client = connection.connect(connection.url(), Outage.clientOptions(wait))) {
@@ -144,7 +158,7 @@ public final class ImportCommand implements Callable<Integer> {
     }
 
     private Journal journal(String fingerprint) throws IOException {
-        if (source.isRedis()) {
+        if (source.isRedis() || source.kind(console) == DumpFile.Kind.RDB) { // Their keys expire between two runs.
             return Journal.none(console.ticker());
         }
         if (resume != null) {
@@ -174,15 +188,6 @@ public final class ImportCommand implements Callable<Integer> {
             return null;
         }
         String what = source.identity() + "\n" + connection.url();
-        return state.resolve("varve").resolve("import-" + digest(what) + ".journal");
-    }
-
-    private static String digest(String text) {
-        try {
-            byte[] hash = MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8));
-            return HexFormat.of().formatHex(Arrays.copyOf(hash, 8));
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("every JDK has SHA-256", e);
-        }
+        return state.resolve("varve").resolve("import-" + Wording.digest(what) + ".journal");
     }
 }

@@ -1,12 +1,12 @@
 package dev.varve.cli.transfer;
 
-/** Says how things stand if somebody ends the program, as with Ctrl-C, before this is closed. */
+/** Runs an action if somebody ends the program, as with Ctrl-C, before this is closed. */
 final class Interruption implements AutoCloseable {
 
     private final Thread hook;
 
-    Interruption(Runnable say) {
-        hook = Thread.ofPlatform().unstarted(say);
+    Interruption(Runnable action) {
+        hook = Thread.ofPlatform().unstarted(action);
         Runtime.getRuntime().addShutdownHook(hook);
     }
 
@@ -15,7 +15,7 @@ final class Interruption implements AutoCloseable {
         try {
             Runtime.getRuntime().removeShutdownHook(hook);
         } catch (IllegalStateException ending) {
-            // It is being said.
+            // It is running.
         }
     }
 }

@@ -9,7 +9,10 @@ import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisSource;
 import java.io.IOException;
+import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -19,20 +22,26 @@ final class RespOption {
     @Option(
             names = "--resp",
             paramLabel = "HOST:PORT",
-            description = "Redis: the Redis port of Varve, through which functions are copied. It gets the secret and"
-                    + " TLS of --url.")
+            description =
+                    "Redis: the Redis port of Varve, for functions, --follow and AOF files. It gets the secret and"
+                            + " TLS of --url. For a cluster, name several nodes, separated by commas.")
     private @Nullable String resp;
+
+    private final AtomicInteger attempts = new AtomicInteger();
 
     boolean isGiven() {
         return resp != null;
     }
 
-    /** Returns the port's address, with the secret of the connection. */
-    RedisAddress address(ConnectionOptions connection) {
+    /** Returns the addresses of the port, with the secret of the connection. */
+    private List<RedisAddress> addresses(ConnectionOptions connection) {
         boolean tls = connection.url().toLowerCase(Locale.ROOT).startsWith("https:");
-        if (resp != null && resp.matches("[^/@]+:[0-9]+")) {
+        if (resp != null && resp.matches("[^/@,]+:[0-9]+(,[^/@,]+:[0-9]+)*")) {
             try {
-                return RedisAddress.parse((tls ? "rediss://" : "redis://") + resp, connection.secret());
+                return Stream.of(resp.split(",", -1))
+                        .map(each -> RedisAddress.parse(
+                                (tls ? "rediss://" : "redis://") + each.strip(), connection.secret()))
+                        .toList();
             } catch (InvalidOptionException e) {
                 // Its message is about another form.
             }
@@ -40,13 +49,27 @@ final class RespOption {
         throw new Usage("--resp takes the Redis port of Varve as HOST:PORT, such as 127.0.0.1:6380.");
     }
 
+    /** Connects to the next node that answers, so that a repetition leaves a node which has no leader. */
+    RedisConnection open(ConnectionOptions connection) throws IOException {
+        List<RedisAddress> addresses = addresses(connection);
+        for (int left = addresses.size() - 1; ; left--) {
+            RedisAddress address = addresses.get(Math.floorMod(attempts.getAndIncrement(), addresses.size()));
+            try {
+                return RedisConnection.open(address, connection.tls(), connection.timeout());
+            } catch (IOException e) {
+                if (left == 0) {
+                    throw e;
+                }
+            }
+        }
+    }
+
     /** Connects, and checks that Varve answers there. Only Varve is both a master and a sentinel. */
     RedisConnection connect(ConnectionOptions connection) throws IOException {
-        RedisAddress address = address(connection);
         RedisConnection redis;
         try {
             redis = RedisSource.connect(
-                    node -> RedisConnection.open(node, connection.tls(), connection.timeout()), address);
+                    _ -> open(connection), addresses(connection).getFirst());
         } catch (TransferException e) {
             throw new Failure("--resp: " + e.getMessage(), e);
         }

@@ -8,14 +8,22 @@ import dev.varve.cli.Progress;
 import dev.varve.cli.Usage;
 import dev.varve.client.PercentEncoding;
 import dev.varve.transfer.csv.CsvSource;
+import dev.varve.transfer.dump.AofFiles;
+import dev.varve.transfer.dump.DumpFile;
+import dev.varve.transfer.dump.RdbSource;
 import dev.varve.transfer.files.DirectorySource;
 import dev.varve.transfer.files.ZipSource;
+import dev.varve.transfer.follow.Scope;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.json.JsonSource;
+import dev.varve.transfer.redis.KeyMapping;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisSource;
 import dev.varve.transfer.text.SourceText;
+import dev.varve.transfer.text.Unpacked;
+import java.io.BufferedInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -33,6 +41,7 @@ final class SourceOptions {
             description = {
                 "A directory, a zip file, a JSON, NDJSON or CSV file (also compressed with gzip), or - for standard"
                         + " input.",
+                "Or the files of Redis: dump.rdb, or an AOF file or directory. All their databases are imported.",
                 "Or a Redis database: redis://[[USER:]PASSWORD@]HOST[:PORT][/DB], or rediss:// for TLS. The variable"
                         + " REDISCLI_AUTH hides the password from other users of this machine."
             })
@@ -63,6 +72,10 @@ final class SourceOptions {
     @Mixin
     private RedisOptions redis = new RedisOptions();
 
+    // Found on first use. The stream is that of standard input or a pipe.
+    private DumpFile.@Nullable Kind kind;
+    private @Nullable BufferedInputStream stream;
+
     /** The source as messages name it, without a password. */
     String name() {
         return isRedis() ? RedisAddress.parse(source, null).toString() : source;
@@ -85,6 +98,9 @@ final class SourceOptions {
         byte[] prefixBytes = prefixBytes();
         if (isRedis()) {
             return redis(console, connection, wait, prefixBytes);
+        }
+        if (kind(console) == DumpFile.Kind.RDB) {
+            return snapshot(console, prefixBytes);
         }
         if (redis.isGiven()) {
             throw new Usage(
@@ -118,10 +134,8 @@ final class SourceOptions {
     }
 
     private Source redis(Console console, ConnectionOptions connection, Duration wait, byte[] prefixBytes) {
-        if (format != null || csv.isGiven()) {
-            throw new Usage("--format, --columns, --header and --delimiter are for files, not for Redis.");
-        }
-        RedisAddress address = RedisAddress.parse(source, console.environment().get("REDISCLI_AUTH"));
+        requireNoFormat();
+        RedisAddress address = address(console);
         return new RedisSource(
                 address,
                 redis.connector(address, connection),
@@ -133,6 +147,78 @@ final class SourceOptions {
                 console::say);
     }
 
+    /** Returns whether the source is a snapshot or a log of Redis. */
+    DumpFile.Kind kind(Console console) throws IOException {
+        if (kind == null) {
+            Path path = isRedis() ? null : Path.of(source);
+            if (path == null || format != null || csv.isGiven() || !(source.equals("-") || Files.exists(path))) {
+                kind = DumpFile.Kind.OTHER;
+            } else {
+                kind = isStream() ? DumpFile.kind(streamName(), stream(console)) : DumpFile.kind(path);
+            }
+        }
+        return kind;
+    }
+
+    private String streamName() {
+        return source.equals("-") ? "standard input" : source;
+    }
+
+    private BufferedInputStream stream(Console console) throws IOException {
+        if (stream == null) {
+            stream = new BufferedInputStream(source.equals("-") ? console.in() : Files.newInputStream(Path.of(source)));
+        }
+        return stream;
+    }
+
+    private Source snapshot(Console console, byte[] prefixBytes) throws IOException {
+        if (isStream()) {
+            InputStream content = Unpacked.open(streamName(), stream(console));
+            return RdbSource.ofStream(streamName(), content, prefixBytes, redis.match());
+        }
+        Path path = Path.of(source);
+        try (Progress progress = Progress.start(console, "check", Files.size(path), " MiB", 1 << 20)) {
+            return RdbSource.ofFile(path, prefixBytes, redis.match(), progress::step);
+        }
+    }
+
+    /** The address of a source that {@link #isRedis}. */
+    RedisAddress address(Console console) {
+        return RedisAddress.parse(source, console.environment().get("REDISCLI_AUTH"));
+    }
+
+    RedisSource.Connector connector(Console console, ConnectionOptions connection) {
+        return redis.connector(address(console), connection);
+    }
+
+    /** Returns what the commands of a Redis or of its log may change. */
+    Scope scopeOfCommands(Console console) {
+        if (redis.match() != null) {
+            throw new Usage("--follow and AOF files cannot be combined with --match, since a command can read any key"
+                    + " of its database. Import all keys, or import a snapshot.");
+        } else if (!isRedis()) {
+            return new Scope(new KeyMapping(prefixBytes(), true), 0);
+        }
+        requireNoFormat();
+        RedisAddress address = address(console);
+        return new Scope(new KeyMapping(prefixBytes(), redis.allDatabases(address)), address.database());
+    }
+
+    /** The files of a source whose {@link #kind} is AOF. */
+    AofFiles log() throws IOException {
+        if (isStream()) {
+            throw new Usage("The input has commands of Redis, as an AOF does. Import reads them twice, so save them in"
+                    + " a file.");
+        }
+        return AofFiles.of(Path.of(source));
+    }
+
+    private void requireNoFormat() {
+        if (format != null || csv.isGiven()) {
+            throw new Usage("--format, --columns, --header and --delimiter are for files, not for Redis.");
+        }
+    }
+
     private TransferFormat ofContent(Path path) throws IOException {
         TransferFormat found = TransferFormat.ofContent(path);
         if (found == TransferFormat.ZIP && TransferFormat.isNamedTable(source)) {
@@ -142,13 +228,10 @@ final class SourceOptions {
     }
 
     private SourceText text(Console console) throws IOException {
-        if (source.equals("-")) {
-            return SourceText.stream("standard input", console.in());
+        if (isStream()) {
+            return SourceText.stream(streamName(), stream(console));
         }
         Path path = Path.of(source);
-        if (isStream()) {
-            return SourceText.stream(source, Files.newInputStream(path));
-        }
         try (Progress progress = Progress.start(console, "check", Files.size(path), " MiB", 1 << 20)) {
             return SourceText.file(path, progress::step);
         }

@@ -40,6 +40,9 @@ import tools.jackson.core.ObjectWriteContext;
  */
 public final class Importer {
 
+    /** Ends the message about an entry that was refused. */
+    public static final String KEEP_GOING = " Use --keep-going to import the others.";
+
     /** So many of the entries that the journal has are looked up, to notice that they were deleted. */
     private static final int SAMPLES = 16;
 
@@ -428,7 +431,7 @@ public final class Importer {
 
     private void refuse(Item item, String message, @Nullable RefusedException refusal) {
         if (!keepGoing) {
-            throw new TransferException(message + " Use --keep-going to import the others.", refusal);
+            throw new TransferException(message + KEEP_GOING, refusal);
         }
         skip(item, message);
     }

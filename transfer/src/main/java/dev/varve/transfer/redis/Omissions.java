@@ -44,7 +44,7 @@ public final class Omissions {
     }
 
     /** Counts a key of a type that Varve does not have. */
-    void addType(String type, byte[] key) {
+    public void addType(String type, byte[] key) {
         types.merge(type, 1L, Long::sum);
         add(Reason.TYPE, key);
     }
@@ -61,7 +61,9 @@ public final class Omissions {
             String keys = counts.get(reason) + " keys" + such;
             findings.add(
                     switch (reason) {
-                        case TYPE -> "Not imported, because Varve does not have their types: " + types() + such;
+                        case TYPE ->
+                            "Not imported, because Varve does not have their types: " + types() + such
+                                    + " Keep a Redis for them, or let their programs use other types.";
                         case FORBIDDEN ->
                             "Left out, because this user may not read them: " + keys
                                     + " Select the user's own keys with --match.";

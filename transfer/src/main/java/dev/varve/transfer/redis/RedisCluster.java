@@ -16,7 +16,7 @@ import java.util.Map;
  *
  * @param masters the slots of each master that has some, such as {@code 0-5460}
  */
-record RedisCluster(Map<RedisAddress, List<String>> masters) {
+public record RedisCluster(Map<RedisAddress, List<String>> masters) {
 
     private static final int SLOTS = 16_384;
 
@@ -65,7 +65,7 @@ record RedisCluster(Map<RedisAddress, List<String>> masters) {
      *
      * @throws TransferException if its masters do not have all keys, or slots are moving
      */
-    static RedisCluster of(RedisConnection redis, RedisAddress address) throws IOException {
+    public static RedisCluster of(RedisConnection redis, RedisAddress address) throws IOException {
         Map<RedisAddress, List<String>> masters = new LinkedHashMap<>();
         int covered = 0;
         for (Node node : nodes(redis)) {

@@ -3,15 +3,15 @@ package dev.varve.transfer.redis;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.transfer.TransferException;
-import java.io.BufferedInputStream;
+import dev.varve.transfer.text.CountedInput;
 import java.io.BufferedOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketException;
+import java.net.SocketTimeoutException;
 import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -34,7 +34,7 @@ public final class RedisConnection implements AutoCloseable {
     private static final int BUFFER_BYTES = 64 << 10;
 
     private final Socket socket;
-    private final InputStream in;
+    private final CountedInput in;
     private final OutputStream out;
 
     /** An error that Redis replied, such as {@code WRONGTYPE ...}. */
@@ -61,7 +61,7 @@ public final class RedisConnection implements AutoCloseable {
 
     private RedisConnection(Socket socket) throws IOException {
         this.socket = socket;
-        this.in = new BufferedInputStream(socket.getInputStream(), BUFFER_BYTES);
+        this.in = new CountedInput(socket.getInputStream());
         this.out = new BufferedOutputStream(socket.getOutputStream(), BUFFER_BYTES);
     }
 
@@ -215,7 +215,27 @@ public final class RedisConnection implements AutoCloseable {
         return new TransferException("The server is not Redis: its answer has another form.");
     }
 
-    private String line() throws IOException {
+    /** The bytes from the server, for what is no reply. */
+    public CountedInput input() {
+        return in;
+    }
+
+    /** Returns whether the server sends something, or closes the connection, within a time. */
+    public boolean awaitInput(Duration time) throws IOException {
+        int timeoutMillis = socket.getSoTimeout();
+        socket.setSoTimeout(Math.toIntExact(time.toMillis()));
+        try {
+            var _ = in.peek();
+            return true;
+        } catch (SocketTimeoutException e) {
+            return false;
+        } finally {
+            socket.setSoTimeout(timeoutMillis);
+        }
+    }
+
+    /** Reads a line, and returns it without its end. */
+    public String line() throws IOException {
         StringBuilder line = new StringBuilder();
         for (int b = in.read(); b != '\n'; b = in.read()) {
             if (b < 0) {

@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
  *
  * @param fields the values by their names
  */
-record RedisInfo(RedisAddress address, Map<String, String> fields) {
+public record RedisInfo(RedisAddress address, Map<String, String> fields) {
 
     private static final Pattern FIELD = Pattern.compile("(?m)^(\\w+):(.*)$");
     private static final Pattern DATABASE = Pattern.compile("db([0-9]+)=keys=([0-9]+)");
@@ -26,10 +26,19 @@ record RedisInfo(RedisAddress address, Map<String, String> fields) {
     /** A version in the reply to {@code HELLO} that is older than 7.4. */
     private static final Pattern OLD_VERSION = Pattern.compile("[0-6]\\.|7\\.[0-3]\\.");
 
-    /** Asks the server. */
-    static RedisInfo of(RedisConnection redis, RedisAddress address) throws IOException {
+    /** Asks the server for its usual sections. */
+    public static RedisInfo of(RedisConnection redis, RedisAddress address) throws IOException {
+        return of(redis, address, "INFO");
+    }
+
+    /** Asks the server for the section on replication. */
+    public static RedisInfo ofReplication(RedisConnection redis, RedisAddress address) throws IOException {
+        return of(redis, address, "INFO", "replication");
+    }
+
+    private static RedisInfo of(RedisConnection redis, RedisAddress address, String... command) throws IOException {
         Map<String, String> fields = new LinkedHashMap<>();
-        if (redis.ask("INFO") instanceof byte[] text) {
+        if (redis.ask(command) instanceof byte[] text) {
             FIELD.matcher(new String(text, UTF_8))
                     .results()
                     .forEach(field -> fields.put(field.group(1), field.group(2)));
@@ -48,7 +57,7 @@ record RedisInfo(RedisAddress address, Map<String, String> fields) {
     }
 
     /** Whether the server is a node of a Redis Cluster. */
-    boolean isInCluster() {
+    public boolean isInCluster() {
         return has("cluster_enabled", "1") || has("mode", "cluster");
     }
 
@@ -70,8 +79,8 @@ record RedisInfo(RedisAddress address, Map<String, String> fields) {
                 && id.equals(earlier.fields.getOrDefault("run_id", ""));
     }
 
-    /** @throws TransferException if the server is a replica that may lack keys of its master */
-    void requireData() {
+    /** Throws a {@link TransferException} if the server is a replica that may lack keys of its master. */
+    public void requireData() {
         if (has("role", "replica")) { // The word of HELLO; INFO says "slave".
             throw new TransferException(address + " is a replica, and this user may not send INFO to see whether it is"
                     + " synchronized. Allow INFO, or import from the master.");
@@ -92,6 +101,12 @@ record RedisInfo(RedisAddress address, Map<String, String> fields) {
                 .toList();
     }
 
+    /** Returns the number of the keys in a database. */
+    public long keys(int database) {
+        Matcher keys = DATABASE.matcher("db" + database + "=" + fields.get("db" + database));
+        return keys.lookingAt() ? Long.parseLong(keys.group(2)) : 0;
+    }
+
     /** Whether fields of hashes may expire in this database. Redis 7.4 and Valkey 9 count such hashes. */
     boolean fieldsMayExpire() {
         String counts = fields.get("db" + address.database());
@@ -102,7 +117,7 @@ record RedisInfo(RedisAddress address, Map<String, String> fields) {
     }
 
     /** Names the other databases that have keys, a sentence each. */
-    List<String> otherDatabases() {
+    public List<String> otherDatabases() {
         List<String> others = new ArrayList<>();
         for (Map.Entry<String, String> field : fields.entrySet()) {
             Matcher database = DATABASE.matcher(field.getKey() + "=" + field.getValue());

@@ -15,7 +15,7 @@ public record RedisKey(int database, byte[] name) {
     private static final int NUMBERED_BYTES_MAX = Database.PREFIX.length() + "999999/".length();
 
     /** An import that follows Redis keeps its state under this prefix. */
-    private static final String STATE = Database.PREFIX + "move/";
+    public static final String STATE = Database.PREFIX + "move/";
 
     /** Splits a key of Varve. Any key without the prefix of a database belongs to database 0. */
     public static RedisKey of(byte[] key) {

@@ -16,6 +16,7 @@ import dev.varve.transfer.Wording;
 import dev.varve.transfer.importer.Item;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.redis.RedisConnection.Refusal;
+import java.io.EOFException;
 import java.io.IOException;
 import java.net.UnknownHostException;
 import java.time.Duration;
@@ -210,12 +211,14 @@ public final class RedisSource implements Source {
         now.requireData();
     }
 
-    static TransferException unreachable(RedisAddress node, IOException cause) {
+    public static TransferException unreachable(RedisAddress node, IOException cause) {
         return new TransferException("Cannot connect to " + node + ": " + describe(cause) + ".", cause);
     }
 
-    static String describe(IOException e) {
+    /** Says why a connection has failed, as a part of a sentence. */
+    public static String describe(IOException e) {
         return switch (e) {
+            case EOFException _ -> "the server has closed the connection";
             case UnknownHostException _ -> "the host is unknown";
             case RedisConnection.HandshakeRejectedException _ ->
                 "the server ended the TLS handshake. By default, Redis demands a client certificate (tls-auth-clients)."

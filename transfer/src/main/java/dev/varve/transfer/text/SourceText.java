@@ -9,7 +9,6 @@ import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.importer.Source;
 import java.io.BufferedInputStream;
-import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -29,7 +28,7 @@ public final class SourceText implements AutoCloseable {
     private static final int HEAD_BYTES = 64 << 10;
 
     private final String name;
-    private final Counted in;
+    private final CountedInput in;
     private final String state;
     private final long size;
     /** Temporary files with text that {@link #containsString} has read ahead. */
@@ -38,32 +37,9 @@ public final class SourceText implements AutoCloseable {
     private BufferedInputStream text;
     private long reported;
 
-    /** Counts what is read, and so tells how far the source is. */
-    private static final class Counted extends FilterInputStream {
-        private long count;
-
-        Counted(InputStream in) {
-            super(in);
-        }
-
-        @Override
-        public int read() throws IOException {
-            int b = in.read();
-            count += b < 0 ? 0 : 1;
-            return b;
-        }
-
-        @Override
-        public int read(byte[] bytes, int offset, int length) throws IOException {
-            int read = in.read(bytes, offset, length);
-            count += Math.max(read, 0);
-            return read;
-        }
-    }
-
     private SourceText(String name, InputStream in, String state, long size) throws IOException {
         this.name = name;
-        this.in = new Counted(in);
+        this.in = new CountedInput(in);
         this.text = new BufferedInputStream(new TextInput(name, Unpacked.open(name, this.in)), HEAD_BYTES);
         this.state = state;
         this.size = size;
@@ -77,11 +53,11 @@ public final class SourceText implements AutoCloseable {
      */
     public static SourceText file(Path file, LongConsumer checked) throws IOException {
         String name = file.toString();
-        Counted in = new Counted(Files.newInputStream(file));
+        CountedInput in = new CountedInput(Files.newInputStream(file));
         try (InputStream text = new TextInput(name, Unpacked.open(name, in))) {
             byte[] buffer = new byte[HEAD_BYTES];
-            for (long before = 0; text.read(buffer) >= 0; before = in.count) {
-                checked.accept(in.count - before);
+            for (long before = 0; text.read(buffer) >= 0; before = in.count()) {
+                checked.accept(in.count() - before);
             }
         } catch (IOException e) {
             throw new TransferException(name + ": " + Wording.failure(e), e);
@@ -169,8 +145,8 @@ public final class SourceText implements AutoCloseable {
 
     /** So many bytes of the file were read since the last call. */
     public long advance() {
-        long advance = in.count - reported;
-        reported = in.count;
+        long advance = in.count() - reported;
+        reported = in.count();
         return advance;
     }
 

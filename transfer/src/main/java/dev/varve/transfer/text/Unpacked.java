@@ -21,7 +21,7 @@ public final class Unpacked {
      * @param name names the stream in messages
      * @throws TransferException if another program than gzip has compressed it
      */
-    static InputStream open(String name, InputStream in) throws IOException {
+    public static InputStream open(String name, InputStream in) throws IOException {
         BufferedInputStream buffered = new Peeking(in);
         buffered.mark(MAGIC_BYTES);
         byte[] head = buffered.readNBytes(MAGIC_BYTES);

@@ -1,0 +1,120 @@
+package dev.varve.cli.transfer;
+
+import dev.varve.cli.ConnectionOptions;
+import dev.varve.cli.Console;
+import dev.varve.cli.ErrorMessage;
+import dev.varve.cli.ExitCode;
+import dev.varve.cli.Usage;
+import dev.varve.client.VarveClient;
+import dev.varve.transfer.Outage;
+import dev.varve.transfer.dump.AofFiles;
+import dev.varve.transfer.follow.AofImport;
+import dev.varve.transfer.follow.Following;
+import dev.varve.transfer.follow.Move;
+import dev.varve.transfer.follow.Scope;
+import java.io.IOException;
+import java.util.concurrent.CompletableFuture;
+
+/** The part of {@code varve import} that applies the commands of Redis: {@code --follow}, and AOF files. */
+final class CommandImport {
+
+    private static final String UNFINISHED = "The move is not finished: the target has the source's data up to some"
+            + " point, and they do not expire. The same command continues there. With --restart it copies everything"
+            + " again, and with --finish it keeps what is there.";
+
+    private final Console console;
+    private final ConnectionOptions connection;
+    private final RespOption resp;
+    private final SourceOptions source;
+    private final Move.Options options;
+    private final MoveDisplay display;
+
+    CommandImport(
+            Console console,
+            ConnectionOptions connection,
+            RespOption resp,
+            SourceOptions source,
+            Move.Options options) {
+        this.console = console;
+        this.connection = connection;
+        this.resp = resp;
+        this.source = source;
+        this.options = options;
+        this.display = new MoveDisplay(console);
+    }
+
+    int run(FollowOptions follow) throws IOException {
+        if (follow.follows() && !source.isRedis()) {
+            throw new Usage("--follow needs a running Redis as its source, such as redis://HOST:6379.");
+        }
+        Scope scope = source.scopeOfCommands(console);
+        AofFiles log = follow.isGiven() ? null : source.log();
+        if (!resp.isGiven()) {
+            throw new Usage((log == null ? "--follow and --finish send" : "An AOF is imported by sending its")
+                    + " commands to the Redis port of Varve. Start the server with --resp, and give the same"
+                    + " --resp HOST:PORT here.");
+        }
+        resp.connect(connection).close();
+        try (VarveClient client = connection.connect(connection.url(), Outage.clientOptions(options.patience()))) {
+            Move move = new Move(client, () -> resp.open(connection), scope, options, console.ticker(), display);
+            if (follow.finishes()) {
+                return finish(move);
+            }
+            console.say("Importing " + source.name() + " into " + connection.url());
+            return log == null ? follow(move) : replay(move, log);
+        }
+    }
+
+    private int finish(Move move) {
+        if (move.finishAsItIs()) {
+            return ExitCode.OK;
+        }
+        console.say("Its copy was incomplete, so keys are missing.");
+        return ExitCode.FAILED;
+    }
+
+    private int replay(Move move, AofFiles log) throws IOException {
+        try (Interruption _ = new Interruption(() -> sayWhereItStands(move))) {
+            new AofImport(move, log).run();
+            return ExitCode.OK;
+        } catch (IOException | RuntimeException e) {
+            sayWhereItStands(move);
+            throw e;
+        }
+    }
+
+    private int follow(Move move) {
+        Following following = new Following(move, source.address(console), source.connector(console, connection));
+        CompletableFuture<Integer> exitCode = new CompletableFuture<>();
+        try (Interruption _ = new Interruption(() -> finishAtSignal(following, exitCode))) {
+            try {
+                following.run();
+                exitCode.complete(ExitCode.OK);
+            } catch (RuntimeException e) {
+                sayWhereItStands(move);
+                if (!following.isStopping()) {
+                    throw e;
+                }
+                display.say("varve: " + ErrorMessage.of(e)); // The process ends before its caller could say it.
+            } finally {
+                exitCode.complete(ExitCode.FAILED);
+            }
+        }
+        return exitCode.join();
+    }
+
+    /** A signal is the ordinary end, so the exit code is that of the move. */
+    private void finishAtSignal(Following following, CompletableFuture<Integer> exitCode) {
+        following.stop();
+        display.say(
+                "Applying all that Redis has now, and then setting the deadlines. To leave the move unfinished: kill"
+                        + " -KILL " + ProcessHandle.current().pid());
+        Runtime.getRuntime().halt(exitCode.join());
+    }
+
+    private void sayWhereItStands(Move move) {
+        if (move.isUnfinished()) {
+            display.say(UNFINISHED);
+        }
+    }
+}

@@ -1,0 +1,302 @@
+package dev.varve.cli.transfer;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
+
+import dev.varve.cli.ExitCode;
+import dev.varve.cli.Shell;
+import dev.varve.server.ClusterSettings;
+import dev.varve.server.ServerOptions;
+import dev.varve.server.VarveServer;
+import dev.varve.transfer.redis.RedisAddress;
+import dev.varve.transfer.redis.RedisConnection;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** {@code varve import --follow}, in a thread. An interrupt of that thread stands for Ctrl-C. */
+@Tag("proof")
+class FollowTest extends RedisFixture {
+
+    private static final String NO_DELAY = "repl-diskless-sync-delay 0";
+
+    private final List<Import> imports = new ArrayList<>();
+    private int marks;
+
+    private final class Import {
+        private final Shell own = new Shell();
+        private final FutureTask<Integer> exitCode;
+        private final Thread thread;
+
+        Import(String source, String... options) {
+            List<String> line = new ArrayList<>(
+                    List.of("import", source, "--follow", "--url", url(server), "--resp", resp(), "--wait", "2m"));
+            line.addAll(List.of(options));
+            exitCode = new FutureTask<>(() -> own.run(line.toArray(String[]::new)));
+            thread = Thread.ofPlatform().daemon().start(exitCode);
+            imports.add(this);
+        }
+
+        /** Waits until the import shows a lag. */
+        Import following() throws Exception {
+            for (long end = System.nanoTime() + 4 * TIMEOUT.toNanos();
+                    !own.err().contains("Following: "); ) {
+                assertThat(!exitCode.isDone() && System.nanoTime() < end)
+                        .as(own::err)
+                        .isTrue();
+                TimeUnit.MILLISECONDS.sleep(20);
+            }
+            return this;
+        }
+
+        String ends(int expected) throws Exception {
+            assertThat(exitCode.get(4, TimeUnit.MINUTES)).as(own::err).isEqualTo(expected);
+            return own.err();
+        }
+
+        String finish() throws Exception {
+            thread.interrupt();
+            return ends(ExitCode.OK);
+        }
+    }
+
+    @AfterEach
+    void endImports() {
+        imports.forEach(each -> each.thread.interrupt());
+    }
+
+    /** Waits until Varve has all that a Redis has now. */
+    private void catchUp(RedisAddress redis, String prefix) throws Exception {
+        String mark = "mark-" + ++marks;
+        call(redis, "SET mark " + mark);
+        await(varve(), "GET " + prefix + "mark", mark);
+    }
+
+    private void assertSame(RedisAddress redis, String... commands) throws Exception {
+        try (RedisConnection old = connect(redis);
+                RedisConnection moved = connect(varve())) {
+            for (String command : commands) {
+                assertThat(reply(moved, command)).as(command).isEqualTo(reply(old, command));
+            }
+        }
+    }
+
+    private static long number(RedisAddress server, String command) throws Exception {
+        return Long.parseLong(call(server, command).replaceAll("[\\[\\]]", ""));
+    }
+
+    @Test
+    void copiesAndFollowsEveryKindOfCommand() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY, "repl-diskless-sync yes");
+        send(redis, "SET lease 1 EX 9000", "RPUSH list c a b", "SET w_a 3", "XADD s 1-1 a 1", "XGROUP CREATE s g 0");
+        send(redis, "SELECT 2", "SET other 2");
+        boolean hasFunctions = has(redis, "function");
+        if (hasFunctions) {
+            loadLibrary(redis, LIBRARY);
+        }
+        Import moving = new Import(as("", redis), "--all-databases").following();
+        send(
+                redis,
+                "INCR n",
+                "INCRBYFLOAT f 1.5",
+                "SETEX e 9000 v",
+                "RENAME lease renamed",
+                "SADD set a b c",
+                "SPOP set");
+        send(
+                redis,
+                "SORT list BY w_* GET # STORE sorted",
+                "LMOVE list l2 LEFT RIGHT",
+                "ZADD z 1 a 2 b",
+                "BZPOPMIN z 1");
+        send(
+                redis,
+                "XADD s MAXLEN ~ 5 LIMIT 10 * a 2",
+                "XREADGROUP GROUP g c STREAMS s >",
+                "XACK s g 1-1",
+                "PUBLISH c m");
+        send(redis, "SELECT 2", "MULTI", "INCR other", "COPY other copied DB 0", "MOVE other 3", "EXEC");
+        send(redis, "RPUSH ended x", "EXPIRE ended 9000", "LPOP ended", "RPUSH ended y");
+        send(redis, "RPUSH long" + " element".repeat(20_000));
+        eval(
+                redis,
+                "for i = 1, 5000 do redis.call('INCR', 'n') end redis.call('RESTORE', 'r', 0, redis.call('DUMP', 'z'))");
+        if (hasFunctions) {
+            loadLibrary(redis, "#!lua name=later\nredis.register_function('eight', function() return 8 end)");
+        }
+        assertThat(moving.finish()).contains("Copied 5 keys in", "Set 2 deadlines. The move is finished.");
+
+        assertSame(redis, "MGET n f e renamed lease copied", "SMEMBERS set", "LRANGE sorted 0 9", "LRANGE list 0 9");
+        assertSame(redis, "LRANGE l2 0 9", "ZRANGE r 0 9 WITHSCORES", "XRANGE s - +", "XPENDING s g", "LLEN long");
+        assertSame(redis, "TTL ended", "DBSIZE");
+        assertThat(call(varve(), "MGET @redis-db/2/other")).isEqualTo("[null]");
+        assertThat(call(varve(), "GET @redis-db/3/other")).isEqualTo("3");
+        assertThat(number(varve(), "TTL renamed")).isBetween(8000L, 9600L);
+        assertThat(number(varve(), "TTL e")).isCloseTo(number(redis, "TTL e"), within(600L));
+        assertThat(stored().keySet()).noneMatch(key -> key.startsWith("@redis-db/move/"));
+        if (hasFunctions) {
+            assertSame(redis, "FCALL seven 0", "FCALL eight 0");
+        }
+    }
+
+    @Test
+    void nothingExpiresUntilTheLastStep() throws Exception {
+        RedisAddress redis = startRedis("repl-diskless-sync no");
+        boolean hasFields = has(redis, "hexpire");
+        send(redis, "HSET h a 1 b 2 c 3", "SET copied 1 EX 9000");
+        if (hasFields) {
+            send(redis, "HEXPIRE h 9000 FIELDS 1 a");
+        }
+        Import moving = new Import(as("", redis)).following();
+        send(redis, "SET followed 1 EX 9000");
+        if (hasFields) {
+            send(redis, "HEXPIRE h 9000 FIELDS 1 b");
+        }
+        catchUp(redis, "");
+        long century = TimeUnit.DAYS.toSeconds(36_500);
+        assertThat(number(varve(), "TTL copied")).isGreaterThan(century);
+        assertThat(number(varve(), "TTL followed")).isGreaterThan(century);
+        if (hasFields) {
+            assertThat(number(varve(), "HTTL h FIELDS 1 a")).isGreaterThan(century);
+            assertThat(number(varve(), "HTTL h FIELDS 1 b")).isGreaterThan(century);
+        }
+        run(ExitCode.FAILED, "doctor");
+        assertThat(shell.out()).contains("[unfinished-move]");
+        moving.finish();
+        assertThat(number(varve(), "TTL copied")).isBetween(1L, 9600L);
+        if (hasFields) {
+            assertSame(redis, "HPEXPIRETIME h FIELDS 3 a b c");
+        }
+        shell.run("doctor", "--url", url(server));
+        assertThat(shell.out()).doesNotContain("unfinished-move");
+    }
+
+    @Test
+    void noRestartDoublesACommandAndALostBacklogStartsTheCopyAgain() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        send(varve(), "SET foreign 1");
+        Import moving = new Import(as("", redis), "--prefix", "old:").following();
+        send(redis, "INCR n", "CLIENT KILL TYPE replica", "INCR n");
+        catchUp(redis, "old:");
+
+        ServerOptions same = ServerOptions.builder(directory.resolve("target"))
+                .http("127.0.0.1", server.httpAddress().getPort())
+                .resp(new ClusterSettings.Address("127.0.0.1", varve().port()))
+                .build();
+        server.close();
+        send(redis, "INCR n", "SET gone 1");
+        server = VarveServer.start(same);
+        catchUp(redis, "old:");
+        assertThat(call(redis, "INFO stats")).contains("sync_full:1\r");
+
+        send(
+                redis,
+                "MULTI",
+                "CLIENT KILL TYPE replica",
+                "CONFIG SET repl-backlog-size 16384",
+                "DEL gone",
+                "INCR n",
+                "SETRANGE filler 0 " + "x".repeat(3 << 20),
+                "DEL filler",
+                "EXEC");
+        catchUp(redis, "old:");
+        send(redis, "INCR n");
+        assertThat(moving.finish()).contains("so the copy starts again");
+        assertThat(stored()).containsOnlyKeys("foreign", "old:n", "old:mark");
+        assertThat(call(varve(), "GET old:n")).isEqualTo("5");
+    }
+
+    @Test
+    void aCommandThatFailsStopsTheImportBeforeItself() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        Import first = new Import(as("", redis)).following();
+        send(varve(), "SET list in-the-way");
+        send(redis, "MULTI", "INCR n", "SET lease 1 EX 9000", "RPUSH list a", "INCR n", "EXEC");
+        assertThat(first.ends(ExitCode.FAILED)).contains("cannot apply RPUSH of 'list': WRONGTYPE", "is not finished");
+        assertThat(call(varve(), "GET n")).isEqualTo("1");
+
+        send(varve(), "DEL list");
+        Import second = new Import(as("", redis)).following();
+        send(redis, "INCR n", "SWAPDB 0 1");
+        assertThat(second.ends(ExitCode.FAILED)).contains("SWAPDB").doesNotContain("Copied");
+        assertThat(call(varve(), "GET n")).isEqualTo("3");
+        assertThat(call(varve(), "LLEN list")).isEqualTo("1");
+
+        run(ExitCode.OK, "import", "redis://127.0.0.1:" + redis.port(), "--follow", "--finish", "--resp", resp());
+        assertThat(number(varve(), "TTL lease")).isBetween(1L, 9600L);
+    }
+
+    @Test
+    void aBatchBeyondALimitIsSplitUpToTheCommandThatIsTooLarge() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        Import moving = new Import(as("", redis)).following();
+        send(redis, "MULTI", "INCR n", "INCR n", "SETRANGE huge 9000000 x", "INCR n", "EXEC");
+        assertThat(moving.ends(ExitCode.FAILED)).contains("cannot apply SETRANGE of 'huge'");
+        assertThat(call(varve(), "GET n")).isEqualTo("2");
+
+        send(redis, "DEL huge");
+        new Import(as("", redis), "--restart").following().finish();
+        assertThat(call(varve(), "GET n")).isEqualTo("3");
+    }
+
+    @Test
+    void flushesStayWithinTheScope() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        send(varve(), "SET @redis-db/1/foreign 1");
+        send(redis, "SET a 1", "SET @z 1", "RPUSH z 1");
+        Import one = new Import(as("", redis)).following();
+        send(redis, "FLUSHALL", "SET b 1", "SELECT 1", "SET unread 1", "FLUSHDB");
+        one.finish();
+        assertThat(stored()).containsOnlyKeys("@redis-db/1/foreign", "b");
+        assertThat(call(varve(), "DBSIZE")).isEqualTo("1");
+
+        Import all = new Import(as("", redis), "--all-databases", "--prefix", "p/").following();
+        send(redis, "SELECT 1", "SET c 1", "FLUSHALL", "SET d 1", "SELECT 2", "SET e 1", "FLUSHDB");
+        all.finish();
+        assertThat(stored()).containsOnlyKeys("@redis-db/1/foreign", "b", "@redis-db/1/p/d");
+    }
+
+    @Test
+    void followsEveryMasterOfAClusterAndFlushesOnlyItsSlots() throws Exception {
+        List<RedisAddress> masters = startCluster();
+        for (RedisAddress master : masters) {
+            send(master, "CONFIG SET " + NO_DELAY);
+        }
+        send(masters.getFirst(), "SET {b}1 x"); // The slot of b is 3300, and that of a is 15495.
+        send(masters.getLast(), "SET {a}1 x");
+        Import moving = new Import(as("", masters.getFirst()), "--prefix", "p/").following();
+        send(masters.getFirst(), "FLUSHALL", "INCR {b}2");
+        send(masters.getLast(), "INCR {a}2");
+        assertThat(moving.finish()).contains("follows its 2 masters");
+        assertThat(stored()).containsOnlyKeys("p/{a}1", "p/{a}2", "p/{b}2");
+    }
+
+    @Test
+    void refusesWhatCannotWorkAndChangesNothing() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY, "user reader on >s3cret ~* +@all -psync");
+        send(redis, "SET a 1");
+        assertThat(new Import(as("reader", redis)).ends(ExitCode.FAILED))
+                .contains("refuses PSYNC", "+psync", "RDB file")
+                .doesNotContain("is not finished");
+        assertThat(stored()).isEmpty();
+
+        run(ExitCode.USAGE, "import", as("", redis), "--follow");
+        assertThat(shell.err()).contains("--resp HOST:PORT");
+        run(ExitCode.USAGE, "import", as("", redis), "--follow", "--resp", resp(), "--match", "a*");
+        try (VarveServer other = serve("other")) {
+            String port =
+                    "127.0.0.1:" + Objects.requireNonNull(other.respAddress()).getPort();
+            run(ExitCode.USAGE, "import", as("", redis), "--follow", "--resp", port);
+            assertThat(shell.err()).contains("different servers");
+        }
+
+        send(varve(), "SET stale 1");
+        assertThat(new Import(as("", redis)).ends(ExitCode.FAILED)).contains("has 1 key where", "--mirror --yes");
+        assertThat(stored()).containsOnlyKeys("stale");
+    }
+}

@@ -1,0 +1,260 @@
+package dev.varve.transfer.dump;
+
+import dev.varve.client.CollectionPart;
+import dev.varve.commands.operations.Numbers;
+import dev.varve.protocol.ParameterText;
+import dev.varve.redis.Database;
+import dev.varve.redis.Glob;
+import dev.varve.redis.rdb.RdbFile;
+import dev.varve.storage.io.Environment;
+import dev.varve.transfer.TransferException;
+import dev.varve.transfer.importer.Item;
+import dev.varve.transfer.importer.Source;
+import dev.varve.transfer.redis.KeyMapping;
+import dev.varve.transfer.redis.Omissions;
+import dev.varve.transfer.text.CountedInput;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.LongConsumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** The keys of a snapshot of Redis. Keys whose deadline has passed are left out. */
+public final class RdbSource implements Source {
+
+    /** Which keys are imported, and how. */
+    public interface Placement {
+
+        KeyMapping mapping();
+
+        /** Another thread than that of the source calls this. It may throw to end the import. */
+        boolean takes(int database, byte[] name);
+
+        /** Returns the deadline that a key or field gets for its own. */
+        default long deadline(long millis) {
+            return millis;
+        }
+    }
+
+    /**
+     * Takes the keys of all databases.
+     *
+     * @param pattern null for all keys
+     */
+    private record Matching(KeyMapping mapping, @Nullable Glob pattern) implements Placement {
+        Matching(byte[] prefix, byte @Nullable [] match) {
+            this(new KeyMapping(prefix, true), match == null ? null : new Glob(match));
+        }
+
+        @Override
+        public boolean takes(int database, byte[] name) {
+            return pattern == null || pattern.matches(name);
+        }
+    }
+
+    /** How much there is to read: keys or bytes, or -1 if that is unknown. */
+    public record Extent(long steps, boolean countsKeys) {}
+
+    private static final Pattern LIBRARY_NAME = Pattern.compile("(?i)\\sname=['\"]?(\\w+)");
+
+    private final InstantSource clock = Environment.system().wallClock();
+    private final Omissions omissions = new Omissions();
+    private final SortedSet<Integer> foreignDatabases = new TreeSet<>();
+    private final String name;
+    private final CountedInput in;
+    private final Placement placement;
+    private final Extent extent;
+
+    /** Whether the input has nothing but the snapshot, and is closed with this. */
+    private final boolean ownsInput;
+
+    private final Snapshot snapshot;
+    private long ordinal;
+    private long offset;
+    private long expired;
+    private boolean isExpired;
+    private boolean datesFields;
+
+    private RdbSource(String name, CountedInput in, Placement placement, Extent extent, boolean ownsInput) {
+        this.name = name;
+        this.in = in;
+        this.placement = placement;
+        this.extent = extent;
+        this.ownsInput = ownsInput;
+        this.offset = in.count();
+        this.snapshot = new Snapshot(name, in, placement::takes);
+    }
+
+    /**
+     * Reads a file once, to see that it is intact before there is an item.
+     *
+     * @param match the pattern of the keys; null for all
+     * @param checked receives how many more bytes were read
+     */
+    public static RdbSource ofFile(Path file, byte[] prefix, byte @Nullable [] match, LongConsumer checked)
+            throws IOException {
+        long sizeBytes;
+        try (CountedInput in = DumpFile.open(file, checked)) {
+            DumpFile.readSnapshot(file.toString(), in, new RdbFile.Visitor() {});
+            sizeBytes = in.count();
+            requireNoCommands(file.toString(), in);
+        } catch (TransferException e) {
+            throw new TransferException(e.getMessage() + " Nothing was imported.", e);
+        }
+        CountedInput in = DumpFile.open(file, _ -> {});
+        return new RdbSource(file.toString(), in, new Matching(prefix, match), new Extent(sizeBytes, false), true);
+    }
+
+    /** Reads a pipe. Its checksum is known only behind its last key. */
+    public static RdbSource ofStream(String name, InputStream content, byte[] prefix, byte @Nullable [] match) {
+        return new RdbSource(name, new CountedInput(content), new Matching(prefix, match), new Extent(-1, false), true);
+    }
+
+    /** Reads the snapshot at the beginning of an input, which then stands at the first command. */
+    public static RdbSource before(String name, CountedInput commands, Placement placement, Extent extent) {
+        return new RdbSource(name, commands, placement, extent, false);
+    }
+
+    private static void requireNoCommands(String name, CountedInput in) throws IOException {
+        if (DumpFile.hasCommands(in)) {
+            throw new TransferException("Commands follow the snapshot in " + name + ", so it is an AOF. Import it"
+                    + " from a file whose name ends in .aof.");
+        }
+    }
+
+    @Override
+    public @Nullable Item next() throws IOException {
+        for (Snapshot.Piece piece = snapshot.next(); piece != null; piece = snapshot.next()) {
+            Item item = item(piece);
+            if (item != null) {
+                ordinal++;
+                offset = piece.offset();
+                return item;
+            }
+        }
+        if (ownsInput) {
+            requireNoCommands(name, in);
+        }
+        return null;
+    }
+
+    private @Nullable Item item(Snapshot.Piece piece) {
+        RdbFile.Key key = piece.key();
+        boolean beginsKey = !(piece.content() instanceof Snapshot.Members members) || members.part() == 0;
+        long leftMillis = key.deadlineMillis() == RdbFile.NEVER
+                ? Long.MAX_VALUE
+                : placement.deadline(key.deadlineMillis()) - clock.millis();
+        if (beginsKey) {
+            isExpired = leftMillis <= 0;
+            expired += isExpired ? 1 : 0;
+        }
+        if (isExpired) {
+            return null;
+        }
+        long steps = !extent.countsKeys ? piece.offset() - offset : beginsKey ? 1 : 0;
+        String refusal = placement.mapping().refusal(key.database(), key.name());
+        if (refusal != null) {
+            return beginsKey ? Item.unreadable(ordinal, steps, refusal) : null;
+        }
+        if (key.database() >= Database.COUNT && placement.mapping().allDatabases()) {
+            foreignDatabases.add(key.database());
+        }
+        byte[] stored = placement.mapping().key(key.database(), key.name());
+        Duration ttl = key.deadlineMillis() == RdbFile.NEVER
+                ? null
+                : Duration.ofMillis(Math.clamp(leftMillis, 1, ParameterText.TIME_TO_LIVE_MAX.toMillis()));
+        return switch (piece.content()) {
+            case Snapshot.Text(byte[] value) -> Item.of(ordinal, stored, value, ttl, steps);
+            case Snapshot.LongText(long bytes) -> new Item(ordinal, stored, bytes, steps, 0, () -> new byte[0]);
+            case Snapshot.Members(String type, long part, List<List<byte[]>> items) -> {
+                if (type.equals("hash")) {
+                    items.replaceAll(this::field);
+                }
+                yield Item.of(ordinal, new CollectionPart(stored, type, part, items, ttl), steps);
+            }
+            case Snapshot.OfModule(String type) -> {
+                omissions.addType(type, key.name());
+                yield null;
+            }
+        };
+    }
+
+    private List<byte[]> field(List<byte[]> item) {
+        if (item.size() == 2) {
+            return item;
+        }
+        datesFields = true;
+        long millis = Objects.requireNonNull(Numbers.parse(item.getLast()));
+        return List.of(item.get(0), item.get(1), Numbers.text(placement.deadline(millis)));
+    }
+
+    /** The code of the libraries of functions, by their names. Known behind the last item. */
+    public SortedMap<String, byte[]> libraries() {
+        SortedMap<String, byte[]> libraries = new TreeMap<>();
+        for (byte[] code : snapshot.libraries()) {
+            Matcher name = LIBRARY_NAME.matcher(new String(code, StandardCharsets.ISO_8859_1));
+            libraries.put(name.find() ? name.group(1) : "#" + libraries.size(), code);
+        }
+        return libraries;
+    }
+
+    /** The database that the commands behind the snapshot use first. Known behind the last item. */
+    public int selectedDatabase() {
+        return snapshot.selectedDatabase();
+    }
+
+    /** Whether an item had a field with a deadline. */
+    public boolean datesFields() {
+        return datesFields;
+    }
+
+    @Override
+    public String fingerprint() {
+        return name;
+    }
+
+    @Override
+    public long steps() {
+        return extent.steps;
+    }
+
+    @Override
+    public boolean countsKeys() {
+        return extent.countsKeys;
+    }
+
+    @Override
+    public boolean isWhole() {
+        return omissions.isEmpty();
+    }
+
+    @Override
+    public List<String> findings() {
+        List<String> findings = new ArrayList<>(omissions.findings());
+        if (expired > 0) {
+            findings.add("Left out " + expired + (expired == 1 ? " key that has" : " keys that have") + " expired.");
+        }
+        foreignDatabases.stream().map(KeyMapping::aboutForeign).forEach(findings::add);
+        return findings;
+    }
+
+    @Override
+    public void close() throws IOException {
+        snapshot.close();
+        if (ownsInput) {
+            in.close();
+        }
+    }
+}

@@ -1,0 +1,254 @@
+package dev.varve.transfer.follow;
+
+import dev.varve.storage.io.Ticker;
+import dev.varve.transfer.Outage;
+import dev.varve.transfer.TransferException;
+import dev.varve.transfer.Wording;
+import dev.varve.transfer.dump.RdbSource;
+import dev.varve.transfer.redis.RedisAddress;
+import dev.varve.transfer.redis.RedisConnection;
+import dev.varve.transfer.redis.RedisInfo;
+import dev.varve.transfer.redis.RedisSource;
+import java.io.IOException;
+import java.net.SocketTimeoutException;
+import java.time.Duration;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** Follows one master, as its replica. One thread calls {@link #run}, and another one {@link #lagNanos}. */
+final class Follower implements AutoCloseable {
+
+    /** A batch ends when no command has come for so long. */
+    private static final Duration GAP = Duration.ofMillis(1);
+
+    /** It also ends at this age. */
+    private static final long BATCH_NANOS = Duration.ofMillis(20).toNanos();
+
+    /** How often an idle follower looks whether it is to stop. */
+    private static final Duration LOOK = Duration.ofMillis(100);
+
+    /** The default of Redis's repl-timeout. A master pings every 10 s. */
+    private static final Duration SILENCE_MAX = Duration.ofSeconds(60);
+
+    private final Move move;
+    private final Masters masters;
+    private final Slots slots;
+    private final BooleanSupplier isStopping;
+
+    /** Masters are copied one at a time, which bounds the memory here and the forks there. */
+    private final ReentrantLock copying;
+
+    private final Ticker ticker;
+    private final Outage outage;
+    private final Lag lag = new Lag();
+
+    private volatile @Nullable RedisConnection connection;
+    private volatile boolean isClosed;
+
+    /** The master whose commands are being applied; null at other times. */
+    private volatile @Nullable RedisAddress streaming;
+
+    // Only for the thread that asks for the lag.
+    private @Nullable RedisConnection sampling;
+    private @Nullable RedisAddress sampled;
+
+    Follower(Move move, Masters masters, Slots slots, BooleanSupplier isStopping, ReentrantLock copying) {
+        this.move = move;
+        this.masters = masters;
+        this.slots = slots;
+        this.isStopping = isStopping;
+        this.copying = copying;
+        this.ticker = move.ticker();
+        this.outage = move.newOutage();
+    }
+
+    /** Returns when the target has all that the master had after the request to stop. */
+    void run() {
+        try (Replay replay = new Replay(move, slots)) {
+            while (true) {
+                try {
+                    follow(replay);
+                    return;
+                } catch (IOException e) {
+                    String trouble = "Cannot follow " + masters.name(slots) + ": " + RedisSource.describe(e) + ".";
+                    if (isClosed || !outage.pause(trouble)) {
+                        throw new TransferException(trouble, e);
+                    }
+                }
+            }
+        }
+    }
+
+    private void follow(Replay replay) throws IOException {
+        if (replay.position() == null) {
+            copying.lock(); // Before PSYNC, so that the master gathers no commands meanwhile.
+        }
+        try {
+            RedisAddress master = masters.find(slots);
+            try (RedisConnection redis = masters.connect(master)) {
+                connection = redis;
+                if (isClosed) {
+                    throw new IOException("the import has ended");
+                }
+                RedisInfo info = RedisInfo.of(redis, master);
+                try (ReplicaLink link = ReplicaLink.open(redis, master, replay.position())) {
+                    outage.answered();
+                    synchronize(replay, link, info);
+                    unlock();
+                    stream(replay, link, master);
+                }
+            }
+        } finally {
+            streaming = null;
+            unlock();
+        }
+    }
+
+    private void unlock() {
+        while (copying.isHeldByCurrentThread()) {
+            copying.unlock();
+        }
+    }
+
+    private void synchronize(Replay replay, ReplicaLink link, RedisInfo info) throws IOException {
+        Position position = replay.position();
+        if (link.hasSnapshot() || position == null) {
+            if (position != null) {
+                move.display()
+                        .say(info.address() + " no longer has the next commands, so the copy starts again. If"
+                                + " Redis was not restarted, raise its repl-backlog-size and its client-output-buffer-limit"
+                                + " for replicas.");
+            }
+            copying.lock();
+            copy(replay, link, info);
+        } else if (position.steps() > 0 && !link.history().equals(position.history())) {
+            replay.beginCopy();
+            throw new IOException("it has a new master, which may lack the last commands that were applied");
+        } else {
+            replay.resume(link.history());
+        }
+    }
+
+    private void copy(Replay replay, ReplicaLink link, RedisInfo info) throws IOException {
+        long started = ticker.nanos();
+        if (!move.scope().mapping().allDatabases()) {
+            info.otherDatabases().forEach(move.display()::say);
+        }
+        long expected = move.scope().databases().stream().mapToLong(info::keys).sum();
+        long keys;
+        try (RdbSource snapshot = RdbSource.before(
+                "The snapshot of " + info.address(),
+                link.beginSnapshot(),
+                move.scope(),
+                new RdbSource.Extent(expected, true))) {
+            replay.beginCopy();
+            keys = replay.copy(snapshot);
+        } catch (TransferException e) {
+            if (e.getCause() instanceof IOException broken) {
+                throw new IOException(
+                        "its snapshot broke off. If its log names the output buffer of a replica, raise"
+                                + " client-output-buffer-limit",
+                        broken);
+            }
+            throw e;
+        }
+        link.endSnapshot();
+        replay.endCopy(link.history(), link.offset());
+        move.display()
+                .say("Copied " + Wording.count(keys, "key") + masters.of(slots) + " in "
+                        + Wording.elapsed(ticker.nanos() - started) + ".");
+    }
+
+    private void stream(Replay replay, ReplicaLink link, RedisAddress master) throws IOException {
+        lag.reset(replay.offset());
+        link.acknowledge(replay.offset());
+        streaming = master;
+        long end = -1;
+        long flushedAt = ticker.nanos();
+        int idleLooks = 0;
+        while (true) {
+            if (end < 0 && isStopping.getAsBoolean()) {
+                end = end(master, link);
+            }
+            if (end >= 0 && replay.offset() >= end) {
+                replay.flush();
+                return;
+            }
+            boolean hasMore = link.isBuffered();
+            if (!hasMore) {
+                hasMore = link.awaitCommand(GAP);
+                if (!replay.isInTransaction() && (!hasMore || ticker.nanos() - flushedAt > BATCH_NANOS)) {
+                    replay.flush();
+                    flushedAt = ticker.nanos();
+                }
+            }
+            acknowledge(replay, link);
+            if (hasMore || link.awaitCommand(LOOK)) {
+                idleLooks = 0;
+                replay.accept(link.next(), link.offset());
+            } else if (++idleLooks > SILENCE_MAX.dividedBy(LOOK)) {
+                throw new SocketTimeoutException("it is silent");
+            }
+        }
+    }
+
+    private void acknowledge(Replay replay, ReplicaLink link) throws IOException {
+        Position position = replay.position();
+        if (position != null && position.offset() > link.acknowledged()) {
+            lag.applied(ticker.nanos(), position.offset());
+            link.acknowledge(position.offset());
+        }
+    }
+
+    /** Asks the master for its offset now. */
+    private long end(RedisAddress master, ReplicaLink link) throws IOException {
+        try (RedisConnection redis = masters.connect(master)) {
+            RedisInfo info = RedisInfo.of(redis, master);
+            info.requireData();
+            if (!info.fields().getOrDefault("master_replid", link.history()).equals(link.history())) {
+                throw new IOException("it was restarted or replaced");
+            }
+            return Masters.offset(info);
+        }
+    }
+
+    /** Samples the master's offset. Returns the lag, or -1 if no commands are being applied. */
+    long lagNanos() {
+        RedisAddress master = streaming;
+        if (master == null) {
+            return -1;
+        }
+        try {
+            if (sampling == null || !master.equals(sampled)) {
+                stopSampling();
+                sampling = masters.connect(master);
+                sampled = master;
+            }
+            long now = ticker.nanos();
+            lag.sample(now, Masters.offset(RedisInfo.ofReplication(sampling, master)));
+            return lag.nanos(ticker.nanos());
+        } catch (IOException | TransferException e) { // The link reports a master that is away.
+            stopSampling();
+            return -1;
+        }
+    }
+
+    private void stopSampling() {
+        if (sampling != null) {
+            sampling.close();
+            sampling = null;
+        }
+    }
+
+    /** Makes {@link #run} fail, if it has not ended. For the thread that asks for the lag. */
+    @Override
+    public void close() {
+        isClosed = true;
+        stopSampling();
+        RedisConnection redis = connection;
+        if (redis != null) {
+            redis.close();
+        }
+    }
+}

@@ -1,0 +1,110 @@
+package dev.varve.transfer.follow;
+
+import dev.varve.transfer.redis.RedisAddress;
+import dev.varve.transfer.redis.RedisSource;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/** Follows all masters of a Redis until it is told to stop, and then finishes the move. */
+public final class Following {
+
+    private static final long SAMPLE_MILLIS = 250;
+
+    private final Move move;
+    private final RedisAddress address;
+    private final RedisSource.Connector connector;
+    private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
+    private volatile boolean isStopping;
+
+    public Following(Move move, RedisAddress address, RedisSource.Connector connector) {
+        this.move = move;
+        this.address = address;
+        this.connector = connector;
+    }
+
+    /** Lets {@link #run} apply all that the source has now, and take the last step. For any thread. */
+    public void stop() {
+        isStopping = true;
+    }
+
+    public boolean isStopping() {
+        return isStopping;
+    }
+
+    /** Returns when the move is finished. An interrupt of this thread, while it shows the lag, is a {@link #stop}. */
+    public void run() {
+        Masters masters = new Masters(address, connector);
+        if (move.begin(address.toString(), masters.slots())) {
+            if (masters.slots().size() > 1) {
+                move.display()
+                        .say("This is a Redis Cluster. Import follows its "
+                                + masters.slots().size() + " masters.");
+            }
+            follow(masters);
+            try {
+                masters.refresh(); // A new master could have keys that no stream has brought.
+            } catch (IOException e) {
+                throw RedisSource.unreachable(address, e);
+            }
+        }
+        move.finish();
+    }
+
+    private void follow(Masters masters) {
+        ReentrantLock copying = new ReentrantLock(true);
+        CountDownLatch running = new CountDownLatch(masters.slots().size());
+        List<Follower> followers = new ArrayList<>();
+        for (Slots slots : masters.slots()) {
+            Follower follower = new Follower(move, masters, slots, () -> isStopping, copying);
+            followers.add(follower);
+            Thread.ofPlatform().name("varve-follow").daemon().start(() -> {
+                try {
+                    follower.run();
+                } catch (RuntimeException | Error e) {
+                    failure.compareAndSet(null, e);
+                } finally {
+                    running.countDown();
+                }
+            });
+        }
+        try {
+            while (!hasEnded(running) && failure.get() == null) {
+                showLag(followers);
+            }
+        } finally {
+            followers.forEach(Follower::close);
+        }
+        while (!hasEnded(running)) {
+            // The others end their writes, so that none comes after the report of the failure.
+        }
+        if (failure.get() instanceof RuntimeException exception) {
+            throw exception;
+        } else if (failure.get() instanceof Error error) {
+            throw error;
+        }
+    }
+
+    private boolean hasEnded(CountDownLatch running) {
+        try {
+            return running.await(SAMPLE_MILLIS, TimeUnit.MILLISECONDS);
+        } catch (InterruptedException e) {
+            stop();
+            return false;
+        }
+    }
+
+    private void showLag(List<Follower> followers) {
+        LongSummaryStatistics lags =
+                followers.stream().mapToLong(Follower::lagNanos).summaryStatistics();
+        if (lags.getMin() >= 0 && !isStopping) {
+            move.display().lag(lags.getMax());
+        }
+    }
+}

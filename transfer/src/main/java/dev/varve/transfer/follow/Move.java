@@ -1,0 +1,275 @@
+package dev.varve.transfer.follow;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import dev.varve.client.Entry;
+import dev.varve.client.RangeQuery;
+import dev.varve.client.VarveClient;
+import dev.varve.client.WriteBatch;
+import dev.varve.storage.io.Ticker;
+import dev.varve.transfer.InvalidOptionException;
+import dev.varve.transfer.Outage;
+import dev.varve.transfer.TransferException;
+import dev.varve.transfer.Wording;
+import dev.varve.transfer.importer.Importer;
+import dev.varve.transfer.importer.Journal;
+import dev.varve.transfer.importer.Source;
+import dev.varve.transfer.redis.RedisKey;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A move as its target knows it. From the first copied key to the last step, the target has one key with a
+ * {@link Position} for each master: {@code @redis-db/move/SCOPE/SLOTS}, where both names are digests. Thread-safe.
+ */
+public final class Move {
+
+    /** No database of Redis clients lists these keys. */
+    public static final String STATE_PREFIX = RedisKey.STATE;
+
+    /**
+     * What the user has asked for.
+     *
+     * @param patience how long the source or the target may be away
+     * @param parallel how many requests a copy has in flight
+     * @param restarts whether to copy again, although the position allows to go on
+     * @param mirrors whether the keys of the scope are to be replaced
+     * @param isConfirmed whether they may be deleted for that
+     */
+    public record Options(Duration patience, int parallel, boolean restarts, boolean mirrors, boolean isConfirmed) {}
+
+    private final Target target;
+    private final Scope scope;
+    private final Options options;
+    private final Ticker ticker;
+    private final Display display;
+    private final String statePrefix;
+
+    // Guarded by this.
+    private String origin = "";
+    private Map<String, Position> resumed = Map.of();
+    private boolean wasEmpty;
+
+    // The state changes only with the first copy, so a source that refuses PSYNC leaves no trace.
+    private final Set<String> uncopied = new HashSet<>();
+    private final Set<String> obsolete = new HashSet<>();
+
+    private volatile boolean isUnfinished;
+
+    public Move(VarveClient client, Port.Opener port, Scope scope, Options options, Ticker ticker, Display display) {
+        this.target = new Target(client, port, new Outage(options.patience, ticker, display::say));
+        this.scope = scope;
+        this.options = options;
+        this.ticker = ticker;
+        this.display = display;
+        this.statePrefix = STATE_PREFIX + Wording.digest(scope.identity()) + "/";
+    }
+
+    Scope scope() {
+        return scope;
+    }
+
+    Target target() {
+        return target;
+    }
+
+    Ticker ticker() {
+        return ticker;
+    }
+
+    Display display() {
+        return display;
+    }
+
+    /** Returns patience for a source. */
+    Outage newOutage() {
+        return new Outage(options.patience, ticker, display::say);
+    }
+
+    /** Whether the target has keys of this move, and lacks its last step. */
+    public boolean isUnfinished() {
+        return isUnfinished;
+    }
+
+    // ---- The beginning ----
+
+    /**
+     * Decides how to go on, and changes no key of the scope. Returns false if only the last step remains.
+     *
+     * @param source names the source, without blanks
+     * @throws TransferException if the scope has keys that may not be deleted
+     */
+    synchronized boolean begin(String source, List<Slots> masters) {
+        requireSameServer();
+        origin = source;
+        Map<String, Position> stored = positions();
+        boolean isOwn = !stored.isEmpty()
+                && stored.values().stream().allMatch(at -> at.origin().equals(source));
+        boolean isFinishing =
+                stored.values().stream().anyMatch(at -> at.history().equals(Position.FINISHING));
+        isUnfinished = isOwn;
+        if (isOwn && isFinishing && !options.restarts) {
+            return false;
+        }
+        if (!isOwn || isFinishing) { // Programs may use these keys.
+            requireReplaceable();
+        }
+        List<String> keys = masters.stream().map(this::stateKey).toList();
+        boolean isSameLayout = stored.keySet().equals(Set.copyOf(keys));
+        boolean resumes = isOwn && isSameLayout && !options.restarts;
+        if (isOwn && !isSameLayout) {
+            display.say("The masters have other slots than in the earlier run, so the copy starts again.");
+        }
+        resumed = resumes ? stored : Map.of();
+        if (!resumes) {
+            uncopied.addAll(keys);
+            obsolete.addAll(stored.keySet());
+            obsolete.removeAll(uncopied);
+        }
+        return true;
+    }
+
+    /** Commands would do harm in any other server, above all in the source. */
+    private void requireSameServer() {
+        byte[] key = bytes(STATE_PREFIX + "probe-" + ticker.nanos());
+        try (Port port = target.port()) {
+            target.write(new WriteBatch().put(key, key, Duration.ofHours(1)));
+            Object found = port.call("read the state of a move", Rewriter.of("GET", key));
+            target.write(new WriteBatch().delete(key));
+            if (!(found instanceof byte[] value && Arrays.equals(value, key))) {
+                throw new InvalidOptionException("--resp and --url lead to different servers. Give --resp the address"
+                        + " of 'varve server --resp', and not that of the old Redis.");
+            }
+        }
+    }
+
+    private void requireReplaceable() {
+        long keys = scope.ranges().stream().mapToLong(target::count).sum();
+        wasEmpty = keys == 0;
+        if (keys > 0 && !(options.mirrors && options.isConfirmed)) {
+            throw new TransferException("The target has " + Wording.count(keys, "key") + " where this import writes."
+                    + " Commands such as INCR need an exact copy, so nothing was imported. Add "
+                    + (options.mirrors ? "--yes" : "--mirror --yes")
+                    + " to delete these keys first, or choose an unused --prefix.");
+        }
+    }
+
+    private Map<String, Position> positions() {
+        Map<String, Position> positions = new HashMap<>();
+        target.scan(RangeQuery.prefix(bytes(statePrefix)), listed -> {
+            String text = listed instanceof Entry entry ? new String(entry.value(), ISO_8859_1) : "";
+            positions.put(new String(listed.key(), ISO_8859_1), Position.parse(text));
+        });
+        return positions;
+    }
+
+    String stateKey(Slots slots) {
+        return statePrefix + Wording.digest(slots.ranges().toString());
+    }
+
+    /** Returns the position that an earlier run has reached, if this run goes on there. */
+    synchronized @Nullable Position resumed(Slots slots) {
+        return resumed.get(stateKey(slots));
+    }
+
+    /** Whether the scope had no keys at the beginning. */
+    synchronized boolean wasEmpty() {
+        return wasEmpty;
+    }
+
+    // ---- Copies ----
+
+    /** Stores that a master needs a new copy, and returns that position. */
+    synchronized Position reset(Slots slots) {
+        Position copying = new Position(origin, Position.COPYING, ticker.nanos(), 0, true, 0);
+        WriteBatch batch = new WriteBatch();
+        uncopied.add(stateKey(slots));
+        uncopied.forEach(key -> batch.put(bytes(key), bytes(copying.text())));
+        obsolete.forEach(key -> batch.delete(bytes(key)));
+        target.write(batch);
+        uncopied.clear();
+        obsolete.clear();
+        isUnfinished = true;
+        return copying;
+    }
+
+    /** Deletes the keys that the target has for some slots of some databases. */
+    void delete(List<Integer> databases, Slots slots) {
+        Predicate<byte[]> names = slots.names();
+        WriteBatch ranges = new WriteBatch();
+        for (int database : databases) {
+            for (RangeQuery range : scope.ranges(database)) {
+                if (slots.equals(Slots.ALL)) {
+                    ranges.deleteRange(range.start(), range.end());
+                } else {
+                    target.delete(range, key -> names.test(scope.name(database, key)));
+                }
+            }
+        }
+        if (slots.equals(Slots.ALL)) {
+            target.write(ranges);
+        }
+    }
+
+    /** Stores the keys of a snapshot, and returns their number. */
+    long copy(Source snapshot) throws IOException {
+        Importer.Result result;
+        try (Display.Task task = display.begin("copy", snapshot.steps(), snapshot.countsKeys())) {
+            result = new Importer(target.client(), Journal.none(ticker), target.outage(), task, options.parallel, false)
+                    .run(snapshot);
+        } catch (TransferException e) {
+            // Commands would miss a skipped key, so that option is not there.
+            throw new TransferException(String.valueOf(e.getMessage()).replace(Importer.KEEP_GOING, ""), e.getCause());
+        }
+        if (!snapshot.isWhole() || result.refused() > 0) {
+            throw new TransferException("The copy is incomplete. " + String.join(" ", snapshot.findings()));
+        }
+        return result.sent();
+    }
+
+    // ---- The end ----
+
+    /** Takes the last step of a move whose source is gone. Returns false if its copy was incomplete. */
+    public boolean finishAsItIs() {
+        requireSameServer();
+        Map<String, Position> stored = positions();
+        if (stored.isEmpty()) {
+            throw new TransferException("The target has no unfinished move with this --prefix and --all-databases."
+                    + " Give the options with which the move began.");
+        }
+        finish();
+        return stored.values().stream().noneMatch(at -> at.history().equals(Position.COPYING));
+    }
+
+    /** Sets the deadlines, and deletes the state. */
+    void finish() {
+        Map<String, Position> stored = positions();
+        boolean datesFields = stored.values().stream().anyMatch(Position::datesFields);
+        WriteBatch marks = new WriteBatch();
+        stored.forEach((key, at) -> marks.put(
+                bytes(key), bytes(new Position(at.origin(), Position.FINISHING, 0, 0, datesFields, 0).text())));
+        if (!stored.isEmpty()) {
+            target.write(marks);
+        }
+        long deadlines;
+        try (Port port = target.port();
+                Display.Task task = display.begin("deadlines", -1, true)) {
+            deadlines = new LastStep(target, port, task).run(scope.ranges(), datesFields);
+        }
+        target.write(new WriteBatch().deletePrefix(bytes(statePrefix)));
+        isUnfinished = false;
+        display.say("Set " + Wording.count(deadlines, "deadline") + ". The move is finished.");
+    }
+
+    static byte[] bytes(String text) {
+        return text.getBytes(ISO_8859_1);
+    }
+}

@@ -1,0 +1,61 @@
+package dev.varve.transfer.follow;
+
+import dev.varve.transfer.TransferException;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * How far the commands of one master or file are applied. The target stores it as one line of text.
+ *
+ * @param origin names the source, without blanks
+ * @param history Redis's replication id, or {@link #COPYING} or {@link #FINISHING}
+ * @param offset the end of a command, in Redis's count of bytes
+ * @param database the database that is selected there
+ * @param datesFields whether a field of a hash may have a deadline
+ * @param steps so many {@link Step}s behind the offset are applied, too. Usually 0
+ */
+record Position(String origin, String history, long offset, int database, boolean datesFields, long steps) {
+
+    /** The snapshot is incomplete. The offset only tells two attempts apart. */
+    static final String COPYING = "copying";
+
+    /** The last step has begun, so keys may have expired, and no command may follow. */
+    static final String FINISHING = "finishing";
+
+    private static final Pattern TEXT =
+            Pattern.compile("1 (\\S+) (\\S+) (-?[0-9]{1,19}) ([0-9]{1,9}) (true|false) ([0-9]{1,18})");
+
+    static Position parse(String text) {
+        Matcher words = TEXT.matcher(text);
+        if (!words.matches()) {
+            throw new TransferException("The state of a move, below " + Move.STATE_PREFIX + ", has an unknown form."
+                    + " Use the version of varve that began the move.");
+        }
+        return new Position(
+                words.group(1),
+                words.group(2),
+                Long.parseLong(words.group(3)),
+                Integer.parseInt(words.group(4)),
+                Boolean.parseBoolean(words.group(5)),
+                Long.parseLong(words.group(6)));
+    }
+
+    /** Returns whether commands can follow. */
+    boolean isInStream() {
+        return !history.equals(COPYING) && !history.equals(FINISHING);
+    }
+
+    /** Returns this position with more steps. */
+    Position plus(long moreSteps, boolean nowDatesFields) {
+        return new Position(origin, history, offset, database, nowDatesFields, steps + moreSteps);
+    }
+
+    /** The text without its last number, the steps. */
+    String stem() {
+        return "1 " + origin + " " + history + " " + offset + " " + database + " " + datesFields + " ";
+    }
+
+    String text() {
+        return stem() + steps;
+    }
+}

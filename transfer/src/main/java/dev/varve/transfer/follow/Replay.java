@@ -1,0 +1,326 @@
+package dev.varve.transfer.follow;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.varve.commands.operations.Numbers;
+import dev.varve.storage.io.Environment;
+import dev.varve.transfer.TransferException;
+import dev.varve.transfer.dump.RdbSource;
+import dev.varve.transfer.redis.RedisConnection.Refusal;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies the snapshot and the commands of one master or log. For one thread.
+ *
+ * <p>Commands go in batches. A batch is one script, and so one write, which also replaces the {@link Position} that it
+ * expects by the next one. So a batch can be sent again whenever its outcome is unknown. A transaction would not do: it
+ * goes on behind a command that fails.
+ */
+final class Replay implements AutoCloseable {
+
+    private static final int BATCH_STEPS = 2000;
+    private static final int BATCH_BYTES = 1 << 20;
+
+    /** A batch may grow to so many times its size, so as not to end within a transaction. */
+    private static final int TRANSACTION_GROWTH = 4;
+
+    /**
+     * The first key has the position. The arguments are the expected position, the next one, the stem and steps of the
+     * expected one, and each step as its length and its words. The reply is 0 for success, -1 for another position, or
+     * the index and the error of the step that has failed.
+     */
+    private static final String SCRIPT = """
+            local at = redis.call('GET', KEYS[1])
+            if at == ARGV[2] then return 0 end
+            if at ~= ARGV[1] then return -1 end
+            local words, pcall, unpack, type = ARGV, redis.pcall, unpack, type
+            local i, last, done = 5, #words, 0
+            while i <= last do
+              local to = i + words[i]
+              local reply = pcall(unpack(words, i + 1, to))
+              if type(reply) == 'table' and reply.err then
+                redis.call('SET', KEYS[1], words[3] .. string.format('%d', words[4] + done))
+                return {done, reply.err}
+              end
+              i, done = to + 1, done + 1
+            end
+            redis.call('SET', KEYS[1], words[2])
+            return 0
+            """;
+
+    private final Move move;
+    private final Scope scope;
+    private final Slots slots;
+    private final byte[] stateKey;
+    private final Port port;
+    private final Rewriter rewriter;
+
+    /** What the target has; null before the first copy. */
+    private @Nullable Position stored;
+
+    private boolean hasKeys;
+
+    // The place behind the last command that was accepted.
+    private String history = Position.COPYING;
+    private long offset;
+    private int database;
+    private boolean datesFields;
+    private boolean isInTransaction;
+
+    /** So many of the next steps are applied already. */
+    private long skippedSteps;
+
+    private final List<Step> batch = new ArrayList<>();
+    private long batchBytes;
+
+    Replay(Move move, Slots slots) {
+        this.move = move;
+        this.scope = move.scope();
+        this.slots = slots;
+        this.stateKey = Move.bytes(move.stateKey(slots));
+        this.port = move.target().port();
+        this.rewriter = new Rewriter(scope, Environment.system().wallClock());
+        this.stored = move.resumed(slots);
+        this.hasKeys = !move.wasEmpty();
+    }
+
+    /** Returns the position behind which commands can follow; null if a copy is needed first. */
+    @Nullable
+    Position position() {
+        return stored != null && stored.isInStream() ? stored : null;
+    }
+
+    private Position stored() {
+        return Objects.requireNonNull(stored, "a copy comes first");
+    }
+
+    // ---- The snapshot ----
+
+    /** Forgets the position, and deletes the keys of this master. */
+    void beginCopy() {
+        stored = move.reset(slots);
+        if (hasKeys) {
+            move.delete(scope.databases(), slots);
+        }
+        hasKeys = true;
+        database = 0;
+        datesFields = false;
+    }
+
+    /** Stores a snapshot, and returns the number of its keys. */
+    long copy(RdbSource snapshot) throws IOException {
+        long keys = move.copy(snapshot);
+        for (byte[] code : snapshot.libraries().values()) {
+            var _ = port.call("load a library of functions", Rewriter.of("FUNCTION", "LOAD", "REPLACE", code));
+        }
+        database = snapshot.selectedDatabase();
+        datesFields = snapshot.datesFields();
+        return keys;
+    }
+
+    /** Stores the position of the snapshot. */
+    void endCopy(String newHistory, long newOffset) {
+        try {
+            apply(List.of(), new Position(stored().origin(), newHistory, newOffset, database, datesFields, 0));
+        } catch (TransferException e) {
+            // No position guards a copy, so this one may have overwritten newer data of another import.
+            stored = move.reset(slots);
+            throw e;
+        }
+        resume(newHistory);
+    }
+
+    // ---- Commands ----
+
+    /** Drops the commands that are not applied. The next one is that behind the {@link #position}. */
+    void resume(String newHistory) {
+        Position at = stored();
+        history = newHistory;
+        offset = at.offset();
+        database = at.database();
+        datesFields = at.datesFields();
+        skippedSteps = at.steps();
+        isInTransaction = false;
+        batch.clear();
+        batchBytes = 0;
+    }
+
+    /** The end of the last command that was accepted. */
+    long offset() {
+        return offset;
+    }
+
+    boolean isInTransaction() {
+        return isInTransaction;
+    }
+
+    /**
+     * Takes the next command. It is applied with its batch, at the latest by {@link #flush}.
+     *
+     * @throws TransferException if a command cannot be applied. All before it are applied
+     */
+    void accept(byte[][] command, long endOffset) {
+        String name = Rewriter.upper(command[0]);
+        switch (name) {
+            case "PING", "REPLCONF" -> {}
+            case "MULTI", "EXEC" -> isInTransaction = name.equals("MULTI");
+            case "SELECT" -> database = number(command, 1);
+            case "FLUSHALL", "FLUSHDB", "SWAPDB", "FUNCTION" -> {
+                // A script cannot do these. They can be repeated, as long as no later command is applied.
+                flush();
+                applyAlone(name, command);
+                offset = endOffset;
+                flush();
+            }
+            default -> add(command);
+        }
+        offset = endOffset;
+    }
+
+    static int number(byte[][] command, int index) {
+        Long number = index < command.length ? Numbers.parse(command[index]) : null;
+        if (number == null || number < 0 || number > 999_999_999) {
+            throw new TransferException(Rewriter.upper(command[0]) + " has no valid number of a database.");
+        }
+        return number.intValue();
+    }
+
+    private void add(byte[][] command) {
+        List<Step> steps;
+        try {
+            steps = rewriter.steps(command, database);
+        } catch (TransferException e) {
+            flush();
+            throw e;
+        }
+        int growth = isInTransaction ? TRANSACTION_GROWTH : 1;
+        for (int i = 0; i < steps.size(); i++) {
+            Step step = steps.get(i);
+            if (skippedSteps > 0) {
+                skippedSteps--;
+                continue;
+            }
+            long bytes = step.sizeBytes();
+            if (!batch.isEmpty()
+                    && (batch.size() >= growth * BATCH_STEPS || batchBytes + bytes > (long) growth * BATCH_BYTES)) {
+                flush(i);
+            }
+            batch.add(step);
+            batchBytes += bytes;
+            datesFields |= step.datesFields();
+        }
+    }
+
+    /** Applies all commands that were accepted. */
+    void flush() {
+        flush(0);
+    }
+
+    /** @param steps those of the command behind the offset that are accepted, too */
+    private void flush(int steps) {
+        Position next = new Position(stored().origin(), history, offset, database, datesFields, steps);
+        if (skippedSteps == 0 && !next.equals(stored)) {
+            apply(batch, next);
+            batch.clear();
+            batchBytes = 0;
+        }
+    }
+
+    private void apply(List<Step> steps, Position next) {
+        Object reply = port.ask(script(steps, next));
+        if (reply instanceof Refusal refusal) { // Nothing was written. The batch may exceed a limit.
+            if (steps.size() <= 1) {
+                throw Port.refused(
+                        steps.isEmpty()
+                                ? "store the position"
+                                : "apply " + steps.getFirst().describe(),
+                        refusal.message());
+            }
+            int half = steps.size() / 2;
+            apply(steps.subList(0, half), stored().plus(half, datesFields));
+            apply(steps.subList(half, steps.size()), next);
+        } else if (reply instanceof List<?> failure
+                && failure.getFirst() instanceof Long done
+                && failure.getLast() instanceof byte[] error) {
+            stored = stored().plus(done, datesFields);
+            throw Port.refused("apply " + steps.get(done.intValue()).describe(), new String(error, UTF_8));
+        } else if (reply instanceof Long result && result == 0) {
+            stored = next;
+        } else {
+            throw new TransferException("The position of the move, below " + Move.STATE_PREFIX + ", has changed."
+                    + " Another import writes the same keys, or the target was flushed or restored. Run one import.");
+        }
+    }
+
+    private List<byte[]> script(List<Step> steps, Position next) {
+        Map<ByteBuffer, byte[]> keys = new LinkedHashMap<>(Map.of(ByteBuffer.wrap(stateKey), stateKey));
+        for (Step step : steps) {
+            step.keys().forEach(key -> keys.put(ByteBuffer.wrap(key), key));
+        }
+        Position at = stored();
+        List<byte[]> command = Rewriter.of("EVAL", SCRIPT, keys.size());
+        command.addAll(keys.values());
+        command.addAll(
+                Rewriter.of(at.text(), next.text(), at.plus(0, datesFields).stem(), at.steps()));
+        for (Step step : steps) {
+            command.add(Numbers.text(step.words().size()));
+            command.addAll(step.words());
+        }
+        return command;
+    }
+
+    // ---- Commands on databases and libraries ----
+
+    private void applyAlone(String name, byte[][] command) {
+        switch (name) {
+            case "FLUSHALL" -> move.delete(scope.databases(), slots);
+            case "FLUSHDB" -> {
+                if (scope.databases().contains(database)) {
+                    move.delete(List.of(database), slots);
+                }
+            }
+            case "SWAPDB" -> {
+                if (scope.has(number(command, 1)) || scope.has(number(command, 2))) {
+                    throw new TransferException("Varve does not have the command SWAPDB.");
+                }
+            }
+            default -> changeLibraries(command);
+        }
+    }
+
+    /** Libraries belong to the whole target, so only a move of everything may flush them. */
+    private void changeLibraries(byte[][] command) {
+        String subcommand = command.length > 1 ? Rewriter.upper(command[1]) : "";
+        byte[] last = command[command.length - 1];
+        boolean flushes = subcommand.equals("FLUSH")
+                || (command.length == 4 && Rewriter.upper(last).equals("FLUSH"));
+        if (flushes && scope.isEverything()) {
+            var _ = port.call("flush its functions", Rewriter.of("FUNCTION", "FLUSH"));
+        } else if (flushes) {
+            move.display().say("Redis has flushed its functions. Varve keeps them, since others may use them.");
+        }
+        List<byte[]> repeatable = switch (subcommand) {
+            case "LOAD" -> Rewriter.of("FUNCTION", "LOAD", "REPLACE", last);
+            case "RESTORE" -> Rewriter.of("FUNCTION", "RESTORE", command[Math.min(2, command.length - 1)], "REPLACE");
+            case "FLUSH" -> null;
+            default -> List.of(command);
+        };
+        if (repeatable != null
+                && port.ask(repeatable) instanceof Refusal refusal
+                && !refusal.message().equals("ERR Library not found")) {
+            throw Port.refused("apply FUNCTION " + subcommand, refusal.message());
+        }
+    }
+
+    @Override
+    public void close() {
+        port.close();
+    }
+}

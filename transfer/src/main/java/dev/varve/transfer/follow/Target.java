@@ -1,0 +1,88 @@
+package dev.varve.transfer.follow;
+
+import dev.varve.client.Listed;
+import dev.varve.client.RangeQuery;
+import dev.varve.client.RangeReader;
+import dev.varve.client.VarveClient;
+import dev.varve.client.VarveException;
+import dev.varve.client.WriteBatch;
+import dev.varve.transfer.Outage;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Predicate;
+
+/** The server into which a move goes. Requests are repeated while it is away. Thread-safe. */
+record Target(VarveClient client, Port.Opener opener, Outage outage) {
+
+    private static final int DELETES_AT_ONCE = 1000;
+
+    /** Returns a connection for commands, which its caller closes. */
+    Port port() {
+        return new Port(opener, outage);
+    }
+
+    /** Writes a batch that does no harm twice. */
+    void write(WriteBatch batch) {
+        var _ = request(server -> server.write(batch));
+    }
+
+    long count(RangeQuery range) {
+        return request(server -> server.countWithTypes(range));
+    }
+
+    private <T> T request(Function<VarveClient, T> request) {
+        while (true) {
+            try {
+                T answer = request.apply(client);
+                outage.answered();
+                return answer;
+            } catch (VarveException e) {
+                outage.pauseOrThrow(e);
+            }
+        }
+    }
+
+    /** Passes on the keys of a range: with their items, unless it has only keys. Parts may come twice. */
+    void scan(RangeQuery range, Consumer<Listed> each) {
+        RangeQuery[] rest = {range};
+        var _ = request(server -> {
+            try (RangeReader reader =
+                    range.keysOnly() ? server.entriesWithTypes(rest[0]) : server.entriesWithItems(rest[0])) {
+                for (Listed listed = reader.nextListed(); listed != null; listed = reader.nextListed()) {
+                    each.accept(listed);
+                    if (reader.lastKey() != null && !Arrays.equals(reader.lastKey(), rest[0].after())) {
+                        rest[0] = range.withAfter(reader.lastKey());
+                        outage.answered();
+                    }
+                }
+            }
+            return true;
+        });
+    }
+
+    /** Deletes those keys of a range that pass a test. */
+    void delete(RangeQuery range, Predicate<byte[]> isDeleted) {
+        List<byte[]> keys = new ArrayList<>();
+        scan(range.withKeysOnly(), listed -> {
+            if (isDeleted.test(listed.key())) {
+                keys.add(listed.key());
+            }
+            if (keys.size() >= DELETES_AT_ONCE) {
+                delete(keys);
+            }
+        });
+        delete(keys);
+    }
+
+    private void delete(List<byte[]> keys) {
+        if (!keys.isEmpty()) {
+            WriteBatch batch = new WriteBatch();
+            keys.forEach(batch::delete);
+            write(batch);
+            keys.clear();
+        }
+    }
+}

@@ -1,0 +1,47 @@
+package dev.varve.transfer.redis;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import dev.varve.redis.Database;
+import dev.varve.transfer.Prefix;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Which key of Varve a key of Redis becomes.
+ *
+ * @param allDatabases whether each database keeps its number. Otherwise the keys go into database 0
+ */
+public record KeyMapping(byte[] prefix, boolean allDatabases) {
+
+    public byte[] key(int database, byte[] name) {
+        byte[] key = prefix.length == 0 ? name : Prefix.add(prefix, name);
+        return database == 0 || !allDatabases
+                ? key
+                : Prefix.add((Database.PREFIX + database + "/").getBytes(ISO_8859_1), key);
+    }
+
+    /** Returns why a key cannot be imported, or null. */
+    public @Nullable String refusal(int database, byte[] name) {
+        if (prefix.length + name.length == 0) {
+            return "Redis has an empty key, which Varve does not take.";
+        }
+        if (allDatabases && database == 0 && isOfOtherDatabase(key(0, name))) {
+            return "Database 0 has a key that begins with " + Database.PREFIX
+                    + ", which could replace a key of another database. Rename it in Redis.";
+        }
+        return null;
+    }
+
+    /** Says what becomes of a database with a number that Varve does not have. */
+    public static String aboutForeign(int database) {
+        return "Varve has no database " + database + ". Its keys are imported below " + Database.PREFIX + database
+                + "/, where SELECT does not reach them.";
+    }
+
+    /** Returns whether a key of Varve lies outside database 0. */
+    public static boolean isOfOtherDatabase(byte[] key) {
+        return key.length >= Database.PREFIX.length()
+                && key[0] == Database.PREFIX.charAt(0)
+                && new String(key, ISO_8859_1).startsWith(Database.PREFIX);
+    }
+}
