@@ -136,7 +136,9 @@ public final class DiskFileSystem implements FileSystem {
         try {
             Files.createDirectory(absolute, attributes);
         } catch (FileSystemException e) {
-            throw parent == null ? e : cause(e, parent, 1);
+            if (!Files.isDirectory(absolute)) { // Otherwise another thread or process has just created it.
+                throw parent == null ? e : cause(e, parent, 1);
+            }
         }
         if (parent != null) {
             syncDirectory(parent);

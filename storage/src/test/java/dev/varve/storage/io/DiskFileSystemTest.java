@@ -17,8 +17,13 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.CyclicBarrier;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -76,6 +81,23 @@ class DiskFileSystemTest {
         assertThat(path("a/b/c")).isDirectory();
         files.createDirectories(path("a/b/c/d"));
         assertThat(path("a/b/c/d")).isDirectory();
+    }
+
+    @Test
+    void twoThreadsMayCreateTheSameDirectories() throws Exception {
+        Path deep = path("a/".repeat(40));
+        CyclicBarrier together = new CyclicBarrier(2);
+        Callable<Void> create = () -> {
+            together.await();
+            files.createDirectories(deep);
+            return null;
+        };
+        try (ExecutorService threads = Executors.newFixedThreadPool(2)) {
+            for (Future<Void> each : threads.invokeAll(List.of(create, create))) {
+                each.get();
+            }
+        }
+        assertThat(deep).isDirectory();
     }
 
     @Test
