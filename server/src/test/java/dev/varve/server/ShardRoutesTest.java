@@ -310,6 +310,12 @@ class ShardRoutesTest {
     /** Waits below a millisecond are not recorded, so the write is repeated. */
     @Test
     void theSlowLogShowsLocksAndPrepares() {
+        String readsAnUnnamedKey = "return redis.call('get', 'y')";
+        ShardedCluster.until(
+                "the read is logged",
+                () -> stages(spare, "EVAL_RO", readsAnUnnamedKey, "2", "app/c", "z")
+                        .contains("lock"));
+
         Set<String> seen = new HashSet<>();
         ShardedCluster.until("both stages of the write are logged", () -> {
             seen.addAll(stages(cluster.leader(1), "MSET", "app/c", "1", "z", "1"));

@@ -5,6 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.Console;
 import dev.varve.cli.Main;
+import dev.varve.client.Change;
+import dev.varve.client.VarveClient;
+import dev.varve.client.Watch;
+import dev.varve.client.WriteBatch;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.storage.io.Ticker;
 import java.io.ByteArrayOutputStream;
@@ -14,9 +18,12 @@ import java.io.PrintStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
@@ -105,6 +112,19 @@ class ShardRecoveryPageTest {
 
     @Test
     void theLastOfThreeNodesBringsTheClusterBack() throws Exception {
+        tell(this::tellStory);
+    }
+
+    @Test
+    void aWatchAndTheArchiveGoOnWhenTheSurvivorLacksTheLastWrite() throws Exception {
+        tell(this::loseAWrite);
+    }
+
+    private interface Story {
+        void tell(ClusterProcesses cluster) throws Exception;
+    }
+
+    private void tell(Story story) throws Exception {
         try (ClusterProcesses cluster = new ClusterProcesses(
                 directory,
                 ClusterProcesses.NAMES,
@@ -112,7 +132,7 @@ class ShardRecoveryPageTest {
                 (_, _, listened) -> listened,
                 (_, jvm, arguments) -> Program.command(jvm, arguments))) {
             try {
-                tellStory(cluster.start());
+                story.tell(cluster.start());
             } catch (AssertionError e) {
                 throw new AssertionError(e.getMessage() + "\n" + cluster.logs(), e);
             }
@@ -158,6 +178,73 @@ class ShardRecoveryPageTest {
         survivor.kill();
         url = cluster.node("n1").url();
         assertThat(expect(0, List.of("get later", "get tomato"))).contains("later", "tomato");
+    }
+
+    private void loseAWrite(ClusterProcesses cluster) throws Exception {
+        ServerProcess survivor = cluster.node("n3");
+        String backup = directory.resolve("backup").toString();
+        Path log = directory.resolve("archiver.log");
+        url = cluster.node("n1").url();
+        expect(0, List.of("shards enable --yes --paused", "shards split m", "put apple old", "put tomato old"));
+        List<String> line = List.of("backup", "run", backup, "--interval", "200ms", "--url", url);
+        Process archiver = Program.start(Program.command(List.of("-Xmx160m", "-XX:TieredStopAtLevel=1"), line), log);
+        try {
+            awaitArchived(survivor, backup);
+            survivor.kill();
+            String lost;
+            try (VarveClient client = cluster.client("n1")) {
+                lost = client.write(new WriteBatch()
+                                .put(bytes("apple"), bytes("lost"))
+                                .put(bytes("tomato"), bytes("lost")))
+                        .revision();
+            }
+            awaitArchived(cluster.node("n1"), backup);
+            LOST.forEach(node -> cluster.node(node).kill());
+            survivor.launch();
+            survivor.awaitLive();
+            url = survivor.url();
+            survivor.await("the survivor takes its new admin secret", this::takesAdminSecret);
+            expect(0, List.of("shards recover 0 --from n3 --yes"));
+            secret = "";
+            expect(0, List.of("shards recover 1 --from n3 --yes", "shards recover 2 --from n3 --yes"));
+
+            assertThat(expect(0, List.of("get apple", "get tomato"))).doesNotContain("lost");
+            try (VarveClient client = survivor.client();
+                    Watch watch = client.watch(new byte[0], lost)) {
+                client.put(bytes("kiwi"), bytes("later"));
+                assertThat(Objects.requireNonNull(watch.next()).changes())
+                        .singleElement()
+                        .isInstanceOfSatisfying(
+                                Change.Put.class, put -> assertThat(put.key()).isEqualTo(bytes("kiwi")));
+            }
+            awaitArchived(survivor, backup);
+            archiver.destroy();
+            assertThat(Program.exitCode(archiver)).isZero();
+            assertThat(Files.readString(log)).contains("shard 2 was recovered");
+            String undo = "restore " + backup + " --all --overwrite --yes --work-dir " + directory + " --into " + url;
+            assertThat(expect(0, List.of("backup verify " + backup, undo))).contains("no key has to be put back");
+            assertThat(expect(0, List.of(undo + " --to " + lost))).contains("2 keys were written");
+        } catch (AssertionError e) {
+            throw new AssertionError(e.getMessage() + "\n" + Files.readString(log), e);
+        } finally {
+            archiver.destroyForcibly().waitFor();
+        }
+    }
+
+    private static byte[] bytes(String text) {
+        return text.getBytes(UTF_8);
+    }
+
+    /** Waits until a period has the present, and a second more than the clocks of the shards can differ. */
+    private void awaitArchived(ServerProcess node, String backup) {
+        Instant wanted = Instant.now().plusSeconds(1);
+        node.await("the archive has reached " + wanted, Duration.ofMillis(300), () -> {
+            var _ = run("put tick tock");
+            return Pattern.compile("\"to\":\"([^\"]+)\"")
+                    .matcher(run("backup list -o json " + backup).out)
+                    .results()
+                    .anyMatch(to -> Instant.parse(to.group(1)).isAfter(wanted));
+        });
     }
 
     /** Returns the line of output in the page that begins with some words. */
