@@ -2,7 +2,8 @@
 @SuppressWarnings("module") // The command line is compiled later, so javac cannot see it here.
 module dev.varve.transfer {
     requires transitive dev.varve.client;
-    requires dev.varve.protocol;
+    requires dev.varve.commands;
+    requires transitive dev.varve.protocol;
     requires dev.varve.redis;
     requires dev.varve.storage;
     requires org.apache.commons.compress;
@@ -10,6 +11,10 @@ module dev.varve.transfer {
     requires static transitive org.jspecify;
 
     exports dev.varve.transfer to
+            dev.varve.cli;
+    exports dev.varve.transfer.check to
+            dev.varve.cli;
+    exports dev.varve.transfer.compare to
             dev.varve.cli;
     exports dev.varve.transfer.csv to
             dev.varve.cli;

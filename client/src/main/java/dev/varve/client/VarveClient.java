@@ -273,14 +273,30 @@ public final class VarveClient implements AutoCloseable {
         return entriesWith(QueryParameters.ITEMS, range, "stale");
     }
 
-    private RangeReader entriesWith(String parameter, RangeQuery range, @Nullable String consistency) {
+    /**
+     * Like {@link #entriesWithTypes}, but it leaves out the keys that the user may not read, where that method is
+     * refused.
+     */
+    public RangeReader readableEntriesWithTypes(RangeQuery range) {
+        return range(
+                target(QueryParameters.TYPES, range).with(QueryParameters.READABLE_ONLY, "true"), range.keysOnly());
+    }
+
+    /** Like {@link #entriesWithItems}, with only the keys that {@link #readableEntriesWithTypes} has. */
+    public RangeReader readableEntriesWithItems(RangeQuery range) {
+        return range(target(QueryParameters.ITEMS, range).with(QueryParameters.READABLE_ONLY, "true"), false);
+    }
+
+    private static RequestTarget target(String parameter, RangeQuery range) {
         if (range.keysOnly() && parameter.equals(QueryParameters.ITEMS)) {
             throw new IllegalArgumentException("a range with only keys has no items");
         }
+        return range.keysTarget().with(parameter, "true");
+    }
+
+    private RangeReader entriesWith(String parameter, RangeQuery range, @Nullable String consistency) {
         try {
-            return range(
-                    range.keysTarget().with(parameter, "true").with(QueryParameters.CONSISTENCY, consistency),
-                    range.keysOnly());
+            return range(target(parameter, range).with(QueryParameters.CONSISTENCY, consistency), range.keysOnly());
         } catch (RefusedException e) {
             if (!ErrorResponses.knowsNoCollections(e)) {
                 throw e;

@@ -3,6 +3,7 @@
  * {@code cli}.
  *
  * <pre>
+ * check, compare                  what would not work after a move from Redis, and what differs after it
  * follow                          the commands of a Redis or of its log, each applied once
  * csv, json, files, redis, dump   a package for each kind of data, with its sources and sinks
  * importer, exporter, text        the two directions, whatever the format, and the reading of text

@@ -2,13 +2,10 @@ package dev.varve.cli.doctor;
 
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
-import dev.varve.cli.ExitCode;
 import dev.varve.cli.OutputOptions;
-import dev.varve.cli.Printable;
 import dev.varve.protocol.FindingsReport;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -60,16 +57,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        FindingsReport report = check();
-        List<String> lines = switch (output.format()) {
-            case TABLE -> ReportText.lines(report);
-            case JSON -> List.of(Printable.json(report.toJson().strip()));
-            case RAW -> ReportText.raw(report);
-        };
-        for (String line : lines) {
-            console.println(line);
-        }
-        return report.needsAction() ? ExitCode.FAILED : ExitCode.OK;
+        return ReportText.print(console, check(), output.format());
     }
 
     private FindingsReport check() {

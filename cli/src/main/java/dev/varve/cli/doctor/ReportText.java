@@ -1,11 +1,15 @@
 package dev.varve.cli.doctor;
 
+import dev.varve.cli.Console;
+import dev.varve.cli.ExitCode;
+import dev.varve.cli.OutputFormat;
 import dev.varve.cli.Printable;
 import dev.varve.cli.Sizes;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.FindingsReport;
 import dev.varve.protocol.NodeFacts;
 import dev.varve.protocol.NodeReports;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -16,8 +20,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Formats a report for people. */
-final class ReportText {
+/** Formats a report of findings. */
+public final class ReportText {
 
     private static final int WIDTH = 100;
     private static final String INDENT = " ".repeat(9);
@@ -26,6 +30,19 @@ final class ReportText {
     private static final Pattern UNBROKEN = Pattern.compile("'[^']*'\\S*|\\S+");
 
     private ReportText() {}
+
+    /** Prints a report, and returns the exit code. */
+    public static int print(Console console, FindingsReport report, OutputFormat format) throws IOException {
+        List<String> lines = switch (format) {
+            case TABLE -> lines(report);
+            case JSON -> List.of(Printable.json(report.toJson().strip()));
+            case RAW -> raw(report);
+        };
+        for (String line : lines) {
+            console.println(line);
+        }
+        return report.needsAction() ? ExitCode.FAILED : ExitCode.OK;
+    }
 
     /** Returns the measurements, the findings, and a verdict. */
     static List<String> lines(FindingsReport report) {

@@ -8,19 +8,26 @@ import dev.varve.cli.Paths;
 import dev.varve.cli.Progress;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
+import dev.varve.cli.doctor.ReportText;
 import dev.varve.client.VarveClient;
+import dev.varve.protocol.Finding;
+import dev.varve.protocol.FindingsReport;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.Wording;
+import dev.varve.transfer.check.DataCheck;
 import dev.varve.transfer.dump.DumpFile;
 import dev.varve.transfer.follow.Move;
 import dev.varve.transfer.importer.Importer;
 import dev.varve.transfer.importer.Journal;
 import dev.varve.transfer.importer.Source;
+import dev.varve.transfer.redis.RedisScope;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -57,7 +64,7 @@ public final class ImportCommand implements Callable<Integer> {
     private FollowOptions follow = new FollowOptions();
 
     @Mixin
-    private RespOption resp = new RespOption();
+    private MoveOptions move = new MoveOptions();
 
     @Option(
             names = "--parallel",
@@ -103,17 +110,46 @@ public final class ImportCommand implements Callable<Integer> {
                 throw new Usage("--follow and AOF files cannot be combined with --keep-going or --resume. They skip no"
                         + " command, and keep their position in the target.");
             }
-            Move.Options options = new Move.Options(wait, parallel, restart, false, false);
-            return new CommandImport(console, connection, resp, source, options).run(follow);
+            move.validateForCommands();
+            Move.Options options = new Move.Options(wait, parallel, restart, move.mirrors(), move.isConfirmed());
+            return new CommandImport(console, connection, move.resp(), source, options).run(follow);
         }
-        try (Source items = source.open(console, connection, wait, keepGoing);
-                Journal journal = journal(source.fingerprint(items));
-                VarveClient client = connection.connect(connection.url(), Outage.clientOptions(wait))) {
-            return run(items, journal, client);
+        RedisScope scope = source.scope(console);
+        move.validate(scope != null);
+        try (Source items = source.open(console, connection, wait, keepGoing)) {
+            return move.checks() ? check(items) : transfer(items, scope);
         }
     }
 
-    private int run(Source items, Journal journal, VarveClient client) throws IOException {
+    private int check(Source items) throws IOException {
+        List<Finding> findings = new ArrayList<>(source.checkServer(console, connection));
+        try (Progress progress = progress(console, "check", items)) {
+            findings.addAll(DataCheck.run(items, progress));
+        }
+        return ReportText.print(console, new FindingsReport(findings, List.of(), List.of()), move.format());
+    }
+
+    private int transfer(Source items, @Nullable RedisScope scope) throws IOException {
+        try (VarveClient client = connection.connect(connection.url(), Outage.clientOptions(wait))) {
+            MoveContext context = scope == null ? null : MoveContext.of(console, connection, move, scope, client, wait);
+            if (context != null && move.verifies()) {
+                return new Verification(context).run(items);
+            }
+            try (ImportEnd end = context == null ? null : new ImportEnd(context, items);
+                    Journal journal = journal(source.fingerprint(items))) {
+                return run(items, journal, client, end);
+            }
+        }
+    }
+
+    /** Shows how much of a source is read. */
+    static Progress progress(Console console, String task, Source items) {
+        return items.countsKeys()
+                ? Progress.start(console, task, items.steps(), " keys", 1)
+                : Progress.start(console, task, items.steps(), " MiB", 1 << 20);
+    }
+
+    private int run(Source items, Journal journal, VarveClient client, @Nullable ImportEnd end) throws IOException {
         Path file = journal.file();
         console.say("Importing " + source.name() + " into " + connection.url()
                 + (file == null ? "" : ", journal " + file)
@@ -121,13 +157,12 @@ public final class ImportCommand implements Callable<Integer> {
         items.remarks().forEach(console::say);
         long started = console.ticker().nanos();
         Importer.Result result;
-        Progress progress = items.countsKeys()
-                ? Progress.start(console, "import", items.steps(), " keys", 1)
-                : Progress.start(console, "import", items.steps(), " MiB", 1 << 20);
+        Progress progress = progress(console, "import", items);
         try (progress;
                 Interruption _ = new Interruption(() -> progress.say(whereItStands(journal)))) {
             Outage outage = new Outage(wait, console.ticker(), progress::say);
-            result = new Importer(client, journal, outage, progress, parallel, keepGoing).run(items);
+            result = new Importer(client, journal, outage, progress, parallel, keepGoing)
+                    .run(end == null ? items : end.source());
         } catch (IOException | RuntimeException e) {
             journal.close();
             console.say(whereItStands(journal));
@@ -144,7 +179,8 @@ public final class ImportCommand implements Callable<Integer> {
                         result.refused() == 0 ? "" : ", " + result.refused() + " refused"));
         items.findings().forEach(console::say);
         journal.delete();
-        return result.refused() == 0 && items.isWhole() ? ExitCode.OK : ExitCode.FAILED;
+        boolean isDone = end == null || end.finish(result);
+        return isDone && result.refused() == 0 && items.isWhole() ? ExitCode.OK : ExitCode.FAILED;
     }
 
     /** What is done, and how to go on. */

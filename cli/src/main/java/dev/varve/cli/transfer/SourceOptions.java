@@ -7,6 +7,8 @@ import dev.varve.cli.Failure;
 import dev.varve.cli.Progress;
 import dev.varve.cli.Usage;
 import dev.varve.client.PercentEncoding;
+import dev.varve.protocol.Finding;
+import dev.varve.transfer.check.ServerCheck;
 import dev.varve.transfer.csv.CsvSource;
 import dev.varve.transfer.dump.AofFiles;
 import dev.varve.transfer.dump.DumpFile;
@@ -18,6 +20,7 @@ import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.json.JsonSource;
 import dev.varve.transfer.redis.KeyMapping;
 import dev.varve.transfer.redis.RedisAddress;
+import dev.varve.transfer.redis.RedisScope;
 import dev.varve.transfer.redis.RedisSource;
 import dev.varve.transfer.text.SourceText;
 import dev.varve.transfer.text.Unpacked;
@@ -27,6 +30,7 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
@@ -217,6 +221,24 @@ final class SourceOptions {
         if (format != null || csv.isGiven()) {
             throw new Usage("--format, --columns, --header and --delimiter are for files, not for Redis.");
         }
+    }
+
+    /** Returns the keys of Varve that the import covers; null unless the source is a Redis or its snapshot. */
+    @Nullable
+    RedisScope scope(Console console) throws IOException {
+        if (isRedis()) {
+            return new RedisScope(prefixBytes(), redis.match(), redis.allDatabases(address(console)));
+        }
+        return kind(console) == DumpFile.Kind.RDB ? new RedisScope(prefixBytes(), redis.match(), true) : null;
+    }
+
+    /** Returns what {@code --check} finds in the settings and figures of the source, if that is a running Redis. */
+    List<Finding> checkServer(Console console, ConnectionOptions connection) throws IOException {
+        if (!isRedis()) {
+            return List.of();
+        }
+        RedisAddress address = address(console);
+        return ServerCheck.run(address, redis.connector(address, connection), redis.allDatabases(address));
     }
 
     private TransferFormat ofContent(Path path) throws IOException {

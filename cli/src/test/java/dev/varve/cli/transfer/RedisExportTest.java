@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.cli.ExitCode;
 import dev.varve.client.CollectionPart;
 import dev.varve.testkit.network.FreePort;
-import dev.varve.transfer.Meter;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisSink;
@@ -225,15 +224,8 @@ class RedisExportTest extends RedisFixture {
     @Test
     void aCollectionThatComesAgainIsNotDoubled() throws Exception {
         RedisAddress redis = startRedis();
-        Meter silent = new Meter() {
-            @Override
-            public void step(long steps) {}
-
-            @Override
-            public void say(String line) {}
-        };
         RedisTarget target = new RedisTarget(redis, node -> RedisConnection.open(node, null, TIMEOUT));
-        try (RedisSink sink = new RedisSink(target, Map.of(), silent)) {
+        try (RedisSink sink = new RedisSink(target, Map.of(), SILENT)) {
             sink.write(part("again", "list", "a"));
             sink.write(part("again", "list", "b"));
             sink.write(part("gone", "stream", "group", "g", "0-0", "0"));

@@ -15,6 +15,7 @@ import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.testkit.MissingTool;
 import dev.varve.testkit.network.FreePort;
+import dev.varve.transfer.Meter;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;
 import java.io.BufferedReader;
@@ -49,6 +50,14 @@ abstract class RedisFixture {
 
     /** A library with the function {@code seven}. */
     static final String LIBRARY = "#!lua name=shop\nredis.register_function('seven', function() return 7 end)";
+
+    static final Meter SILENT = new Meter() {
+        @Override
+        public void step(long steps) {}
+
+        @Override
+        public void say(String line) {}
+    };
 
     private static final String PROGRAM = System.getProperty("varve.redis.program", "redis-server");
 
@@ -113,9 +122,23 @@ abstract class RedisFixture {
         }
     }
 
+    /** Varve gives up on a write that stalls for 2.5 s, as on a busy machine. A single server still stores it. */
+    private static @Nullable Object patiently(RedisConnection redis, String... command) throws IOException {
+        while (true) {
+            Object reply = redis.ask(command);
+            if (!(reply instanceof RedisConnection.Refusal refusal)) {
+                return reply;
+            } else if (refusal.message().startsWith("UNKNOWN ")) {
+                return patiently(redis, "DEL", "no such key"); // It is answered after the stalled write.
+            } else if (!refusal.message().startsWith("LOADING ")) {
+                throw new AssertionError(command[0] + ": " + refusal.message());
+            }
+        }
+    }
+
     static String call(RedisAddress address, String command) throws Exception {
         try (RedisConnection redis = connect(address)) {
-            Object reply = redis.call(command.split(" ", -1));
+            Object reply = patiently(redis, command.split(" ", -1));
             return reply instanceof byte[] text ? new String(text, UTF_8) : String.valueOf(reply);
         }
     }
@@ -196,20 +219,20 @@ abstract class RedisFixture {
     static void send(RedisAddress address, String... commands) throws Exception {
         try (RedisConnection redis = connect(address)) {
             for (String command : commands) {
-                redis.call(command.split(" ", -1));
+                patiently(redis, command.split(" ", -1));
             }
         }
     }
 
     static void eval(RedisAddress address, String script) throws Exception {
         try (RedisConnection redis = connect(address)) {
-            redis.call("EVAL", script, "0");
+            patiently(redis, "EVAL", script, "0");
         }
     }
 
     static void loadLibrary(RedisAddress address, String code) throws Exception {
         try (RedisConnection redis = connect(address)) {
-            redis.call("FUNCTION", "LOAD", "REPLACE", code);
+            patiently(redis, "FUNCTION", "LOAD", "REPLACE", code);
         }
     }
 

@@ -201,6 +201,7 @@ public final class RdbSource implements Source {
     }
 
     /** The code of the libraries of functions, by their names. Known behind the last item. */
+    @Override
     public SortedMap<String, byte[]> libraries() {
         SortedMap<String, byte[]> libraries = new TreeMap<>();
         for (byte[] code : snapshot.libraries()) {

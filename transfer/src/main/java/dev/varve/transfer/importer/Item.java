@@ -80,6 +80,18 @@ public record Item(
         });
     }
 
+    /** Returns the reason of an {@linkplain #unreadable unreadable} item, and null for any other. */
+    public @Nullable String refusal() throws IOException {
+        try {
+            if (key.length == 0) {
+                value.read();
+            }
+            return null;
+        } catch (TransferException e) {
+            return e.getMessage();
+        }
+    }
+
     /** Where the value comes from. */
     public interface Value {
         /**

@@ -2,6 +2,7 @@ package dev.varve.transfer.importer;
 
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** What is to be imported: items in a fixed order. For one thread, but for the values of its items. */
@@ -30,6 +31,15 @@ public interface Source extends AutoCloseable {
     /** What the user should know when all is read, a sentence each. */
     default List<String> findings() {
         return List.of();
+    }
+
+    /**
+     * After the last item, returns the libraries of Redis functions: the code of each by its name.
+     *
+     * @throws dev.varve.transfer.TransferException if they cannot be read
+     */
+    default Map<String, byte[]> libraries() throws IOException {
+        return Map.of();
     }
 
     /** Whether the items that were read are all that there is to import. */

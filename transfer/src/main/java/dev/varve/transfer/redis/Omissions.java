@@ -14,7 +14,7 @@ public final class Omissions {
     private static final int NAMED_MAX = 5;
 
     /** Why a key is missing or incomplete. */
-    enum Reason {
+    public enum Reason {
         /** The key has the type of a module. */
         TYPE,
         /** The user may not read the key. */
@@ -53,12 +53,25 @@ public final class Omissions {
         return counts.isEmpty();
     }
 
+    public boolean has(Reason reason) {
+        return counts.containsKey(reason);
+    }
+
+    /** Returns the end of a sentence: how many keys have this reason, and some of them. */
+    public String keys(Reason reason) {
+        return counts.get(reason) + " keys" + such(named.getOrDefault(reason, List.of()));
+    }
+
+    private static String such(List<String> examples) {
+        return ", such as " + String.join(", ", examples) + ".";
+    }
+
     /** Returns a sentence or two for each reason. */
     public List<String> findings() {
         List<String> findings = new ArrayList<>();
         named.forEach((reason, examples) -> {
-            String such = ", such as " + String.join(", ", examples) + ".";
-            String keys = counts.get(reason) + " keys" + such;
+            String such = such(examples);
+            String keys = keys(reason);
             findings.add(
                     switch (reason) {
                         case TYPE ->
@@ -91,7 +104,8 @@ public final class Omissions {
         return findings;
     }
 
-    private String types() {
+    /** Returns the types of modules, each with its number of keys. */
+    public String types() {
         List<String> each = new ArrayList<>();
         types.forEach((type, count) -> each.add(count + " " + type));
         return String.join(", ", each);

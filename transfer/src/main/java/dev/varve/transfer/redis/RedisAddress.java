@@ -79,7 +79,7 @@ public record RedisAddress(
     }
 
     /** The same server and user, with this database. */
-    RedisAddress withDatabase(int number) {
+    public RedisAddress withDatabase(int number) {
         return new RedisAddress(tls, host, port, number, user, password);
     }
 

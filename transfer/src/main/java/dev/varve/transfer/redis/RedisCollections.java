@@ -9,8 +9,10 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.Iterator;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -48,10 +50,8 @@ public final class RedisCollections {
     /** The connection that watches the list for changes, or null. */
     private @Nullable RedisConnection watching;
 
-    /** A part of a hash that waits for the deadlines of its fields, also while the connection is replaced. */
-    private @Nullable CollectionPart undated;
-
-    private boolean lacksDeadlines;
+    /** The parts of hashes that wait for the deadlines of their fields, also while the connection is replaced. */
+    private final Deque<CollectionPart> undated = new ArrayDeque<>();
 
     /** @param parts receives parts with the keys that Redis has */
     public RedisCollections(Omissions omissions, Consumer<CollectionPart> parts) {
@@ -64,7 +64,7 @@ public final class RedisCollections {
     }
 
     public boolean isEmpty() {
-        return untried.isEmpty() && large.isEmpty();
+        return untried.isEmpty() && large.isEmpty() && undated.isEmpty();
     }
 
     /**
@@ -74,7 +74,9 @@ public final class RedisCollections {
      * @param fieldsMayExpire whether the server may have hashes whose fields expire
      */
     public void read(RedisConnection redis, boolean hasTransactions, boolean fieldsMayExpire) throws IOException {
-        if (large.isEmpty()) {
+        if (!undated.isEmpty()) {
+            readDeadlines(redis);
+        } else if (large.isEmpty()) {
             readGroup(redis, fieldsMayExpire);
         } else {
             readPiece(redis, hasTransactions, fieldsMayExpire);
@@ -103,12 +105,11 @@ public final class RedisCollections {
                 continue;
             }
             CollectionPart whole = part(collection, 0, collection.take(reply), millisLeft);
-            boolean needsMore = !collection.isComplete || (fieldsMayExpire && collection.type.equals("hash"));
-            if (needsMore || bytes > GROUP_BYTES_MAX) {
+            if (!collection.isComplete || bytes > GROUP_BYTES_MAX) {
                 large.add(RedisCollection.of(collection.key, collection.type));
             } else if (!whole.items().isEmpty()) {
                 bytes += whole.sizeBytes();
-                parts.accept(whole);
+                passOn(whole, fieldsMayExpire);
             }
         }
     }
@@ -160,11 +161,7 @@ public final class RedisCollections {
             large.addFirst(collection);
             part = 0;
         }
-        if (undated != null) {
-            parts.accept(withDeadlines(redis, collection.key, undated));
-            undated = null;
-            return;
-        } else if (collection.isComplete) {
+        if (collection.isComplete) {
             finish(redis, collection);
             return;
         }
@@ -184,24 +181,64 @@ public final class RedisCollections {
         }
         List<List<byte[]>> items = collection.take(reply);
         if (!items.isEmpty()) {
-            CollectionPart piece = part(collection, part++, items, millisLeft);
+            passOn(part(collection, part++, items, millisLeft), fieldsMayExpire);
             isBegun = true;
-            if (fieldsMayExpire && collection.type.equals("hash")) {
-                undated = piece;
-            } else {
-                parts.accept(piece);
-            }
         }
     }
 
-    private CollectionPart withDeadlines(RedisConnection redis, byte[] key, CollectionPart piece) throws IOException {
-        List<List<byte[]>> items = piece.items();
-        List<Object> command = new ArrayList<>(List.of("HPEXPIRETIME", key, "FIELDS", items.size()));
-        items.forEach(item -> command.add(item.getFirst()));
-        redis.send(strings(command.toArray()));
+    private void finish(RedisConnection redis, RedisCollection collection) throws IOException {
+        if (watching != null) {
+            redis.call("MULTI");
+            if (redis.call("EXEC") == null) {
+                omissions.add(Omissions.Reason.CHANGED, collection.key);
+            }
+        }
+        next();
+    }
+
+    private void next() {
+        large.removeFirst();
+        part = 0;
+        isBegun = false;
+        watching = null;
+    }
+
+    // ---- Deadlines of fields ----
+
+    private void passOn(CollectionPart piece, boolean fieldsMayExpire) {
+        if (fieldsMayExpire && piece.type().equals("hash")) {
+            undated.add(piece);
+        } else {
+            parts.accept(piece);
+        }
+    }
+
+    private void readDeadlines(RedisConnection redis) throws IOException {
+        int asked = 0;
+        long bytes = 0;
+        for (Iterator<CollectionPart> pieces = undated.iterator(); pieces.hasNext() && bytes <= GROUP_KEY_BYTES_MAX; ) {
+            CollectionPart piece = pieces.next();
+            List<Object> words = new ArrayList<>(
+                    List.of("HPEXPIRETIME", piece.key(), "FIELDS", piece.items().size()));
+            piece.items().forEach(item -> words.add(item.getFirst()));
+            byte[][] command = strings(words.toArray());
+            redis.send(command);
+            bytes += Stream.of(command).mapToLong(word -> word.length).sum();
+            asked++;
+        }
         redis.flush();
-        if (!(redis.receive() instanceof List<?> times) || times.size() != items.size()) {
-            lacksDeadlines = true;
+        for (; asked > 0; asked--) {
+            Object reply = redis.receive();
+            parts.accept(withDeadlines(undated.removeFirst(), reply));
+        }
+    }
+
+    private CollectionPart withDeadlines(CollectionPart piece, @Nullable Object reply) {
+        List<List<byte[]>> items = piece.items();
+        if (!(reply instanceof List<?> times) || times.size() != items.size()) {
+            if (piece.part() == 0) {
+                omissions.add(Omissions.Reason.FIELD_EXPIRY, piece.key());
+            }
             return piece;
         }
         List<List<byte[]>> dated = new ArrayList<>();
@@ -213,27 +250,6 @@ public final class RedisCollections {
                 dated.add(List.of(strings(item.getFirst(), item.getLast(), Math.max(0, millis))));
             }
         }
-        return new CollectionPart(key, piece.type(), piece.part(), dated, piece.ttl());
-    }
-
-    private void finish(RedisConnection redis, RedisCollection collection) throws IOException {
-        if (watching != null) {
-            redis.call("MULTI");
-            if (redis.call("EXEC") == null) {
-                omissions.add(Omissions.Reason.CHANGED, collection.key);
-            }
-        }
-        if (lacksDeadlines) {
-            omissions.add(Omissions.Reason.FIELD_EXPIRY, collection.key);
-        }
-        next();
-    }
-
-    private void next() {
-        large.removeFirst();
-        part = 0;
-        isBegun = false;
-        watching = null;
-        lacksDeadlines = false;
+        return new CollectionPart(piece.key(), piece.type(), piece.part(), dated, piece.ttl());
     }
 }

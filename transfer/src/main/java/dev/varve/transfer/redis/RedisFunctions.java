@@ -11,9 +11,13 @@ import java.util.Collection;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /** Reads and loads libraries of functions, on Redis or on the Redis port of Varve. */
 public final class RedisFunctions {
+
+    /** Varve waits some seconds for a leader before each refusal that may pass. */
+    private static final int ATTEMPTS = 10;
 
     private RedisFunctions() {}
 
@@ -46,12 +50,23 @@ public final class RedisFunctions {
      */
     public static void load(RedisConnection redis, Collection<byte[]> libraries) throws IOException {
         for (byte[] code : libraries) {
-            redis.send(strings("FUNCTION", "LOAD", "REPLACE", code));
-            redis.flush();
-            if (redis.receive() instanceof Refusal refusal) {
+            Refusal refusal = load(redis, code);
+            if (refusal != null) {
                 String header = new String(code, ISO_8859_1).lines().findFirst().orElse("");
                 throw new TransferException("The library " + Keys.show(header.getBytes(ISO_8859_1))
                         + " cannot be loaded: " + refusal.message());
+            }
+        }
+    }
+
+    private static @Nullable Refusal load(RedisConnection redis, byte[] code) throws IOException {
+        for (int attempt = 1; ; attempt++) {
+            redis.send(strings("FUNCTION", "LOAD", "REPLACE", code));
+            redis.flush();
+            if (!(redis.receive() instanceof Refusal refusal)) {
+                return null;
+            } else if (attempt == ATTEMPTS || !refusal.message().matches("(LOADING|UNKNOWN) .*")) {
+                return refusal;
             }
         }
     }

@@ -21,10 +21,7 @@ public record RedisInfo(RedisAddress address, Map<String, String> fields) {
 
     private static final Pattern FIELD = Pattern.compile("(?m)^(\\w+):(.*)$");
     private static final Pattern DATABASE = Pattern.compile("db([0-9]+)=keys=([0-9]+)");
-    private static final Pattern EXPIRING_FIELDS = Pattern.compile("(subexpiry|keys_with_volatile_items)=[1-9]");
-
-    /** A version in the reply to {@code HELLO} that is older than 7.4. */
-    private static final Pattern OLD_VERSION = Pattern.compile("[0-6]\\.|7\\.[0-3]\\.");
+    private static final Pattern EXPIRING_FIELDS = Pattern.compile("(?:subexpiry|keys_with_volatile_items)=([0-9]+)");
 
     /** Asks the server for its usual sections. */
     public static RedisInfo of(RedisConnection redis, RedisAddress address) throws IOException {
@@ -62,12 +59,12 @@ public record RedisInfo(RedisAddress address, Map<String, String> fields) {
     }
 
     /** Whether the server is a replica. {@code HELLO} and {@code INFO} have different words for that. */
-    boolean isReplica() {
+    public boolean isReplica() {
         return has("role", "replica") || has("role", "slave");
     }
 
     /** Returns a count; 0 if the server does not tell it. */
-    long number(String name) {
+    public long number(String name) {
         String value = fields.getOrDefault(name, "");
         return value.matches("[0-9]{1,18}") ? Long.parseLong(value) : 0;
     }
@@ -94,7 +91,7 @@ public record RedisInfo(RedisAddress address, Map<String, String> fields) {
     }
 
     /** Returns the numbers of the databases that have keys. */
-    List<Integer> databases() {
+    public List<Integer> databases() {
         return fields.keySet().stream()
                 .filter(name -> name.matches("db[0-9]{1,9}"))
                 .map(name -> Integer.valueOf(name.substring("db".length())))
@@ -107,13 +104,16 @@ public record RedisInfo(RedisAddress address, Map<String, String> fields) {
         return keys.lookingAt() ? Long.parseLong(keys.group(2)) : 0;
     }
 
-    /** Whether fields of hashes may expire in this database. Redis 7.4 and Valkey 9 count such hashes. */
-    boolean fieldsMayExpire() {
-        String counts = fields.get("db" + address.database());
-        return counts == null
-                ? fields.containsKey("version")
-                        && !OLD_VERSION.matcher(fields.get("version")).lookingAt()
-                : EXPIRING_FIELDS.matcher(counts).find();
+    /**
+     * Whether fields of hashes may expire in this database. Redis 7.4 and Valkey 9 count such hashes. Without that
+     * count, it depends on whether the server has the commands.
+     */
+    boolean fieldsMayExpire(RedisConnection redis) throws IOException {
+        Matcher count = EXPIRING_FIELDS.matcher(fields.getOrDefault("db" + address.database(), ""));
+        return count.find()
+                ? !count.group(1).equals("0")
+                : redis.ask("HPEXPIRETIME") instanceof RedisConnection.Refusal refusal
+                        && refusal.message().contains("wrong number of arguments");
     }
 
     /** Names the other databases that have keys, a sentence each. */

@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.Consumer;
@@ -86,6 +87,7 @@ public final class RedisSource implements Source {
     /** Whether the user may send {@code MULTI}. One with only {@code +@read} may not. */
     private boolean hasTransactions;
 
+    private boolean fieldsMayExpire;
     private long size;
     private byte[] cursor = "0".getBytes(UTF_8);
     private boolean isScanned;
@@ -184,6 +186,7 @@ public final class RedisSource implements Source {
                 info = RedisInfo.of(redis, node);
             }
             requireAllKeys(info);
+            fieldsMayExpire = info.fieldsMayExpire(redis);
             hasTransactions = !(redis.ask("MULTI") instanceof Refusal);
             if (hasTransactions) {
                 redis.call("EXEC");
@@ -271,7 +274,7 @@ public final class RedisSource implements Source {
                 if (!waiting.isEmpty()) {
                     read();
                 } else if (!collections.isEmpty()) {
-                    collections.read(redis, hasTransactions, info.fieldsMayExpire());
+                    collections.read(redis, hasTransactions, fieldsMayExpire);
                 } else if (!isScanned) {
                     scan();
                 } else {
@@ -491,6 +494,23 @@ public final class RedisSource implements Source {
             }
         } while (ticker.nanos() - began < wait.toNanos());
         throw unreachable(node, last);
+    }
+
+    /** In a cluster these are the libraries of one master. All masters should have the same. */
+    @Override
+    public Map<String, byte[]> libraries() throws IOException {
+        while (true) {
+            try {
+                return RedisFunctions.list(redis);
+            } catch (IOException e) {
+                reconnect(e);
+            }
+        }
+    }
+
+    /** Returns the keys that were left out so far. */
+    public Omissions omissions() {
+        return omissions;
     }
 
     @Override

@@ -1,0 +1,161 @@
+package dev.varve.cli.transfer;
+
+import dev.varve.cli.Console;
+import dev.varve.cli.ErrorMessage;
+import dev.varve.cli.Failure;
+import dev.varve.cli.Printable;
+import dev.varve.cli.Progress;
+import dev.varve.client.Keys;
+import dev.varve.client.VarveException;
+import dev.varve.transfer.TransferException;
+import dev.varve.transfer.Wording;
+import dev.varve.transfer.compare.Surplus;
+import dev.varve.transfer.importer.Importer;
+import dev.varve.transfer.importer.Source;
+import dev.varve.transfer.redis.RedisConnection;
+import dev.varve.transfer.redis.RedisFunctions;
+import java.io.IOException;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** What follows the keys in an import from Redis: the functions, and the keys that only Varve has. */
+final class ImportEnd implements AutoCloseable {
+
+    private final MoveContext move;
+    private final Console console;
+    private final Source source;
+
+    /** Null if Varve had no keys in the scope, so that none can be surplus. */
+    private final @Nullable Surplus surplus;
+
+    private int libraries;
+
+    /** The number of surplus keys; null if they were not counted. */
+    private @Nullable Long found;
+
+    /** Call it before the import. */
+    ImportEnd(MoveContext move, Source source) throws IOException {
+        this.move = move;
+        this.console = move.console();
+        this.source = source;
+        boolean hasKeys = move.varve().hasAny(move.scope().ranges(false));
+        this.surplus = hasKeys || move.options().mirrors()
+                ? new Surplus(move.scope(), MoveContext.temporaryDirectory(), MoveContext.CLOCK)
+                : null;
+        if (move.options().resp().isGiven()) {
+            move.options().resp().connect(move.connection()).close(); // A wrong address shows before the long import.
+        }
+    }
+
+    /** Returns the source that the importer must read. */
+    Source source() {
+        return surplus == null ? source : surplus.noting(source);
+    }
+
+    /** Call it after the import. Returns whether all is done that the options ask for. */
+    boolean finish(Importer.Result result) throws IOException {
+        boolean isDone = copyLibraries();
+        if (surplus == null) {
+            found = 0L;
+        } else if (move.options().mirrors()) {
+            isDone &= mirror(surplus);
+        } else if (source.isWhole()) {
+            warn(surplus);
+        }
+        print(result);
+        return isDone;
+    }
+
+    private boolean copyLibraries() throws IOException {
+        RespOption resp = move.options().resp();
+        try {
+            Map<String, byte[]> all = source.libraries();
+            String count = Wording.count(all.size(), "library", "libraries");
+            if (!all.isEmpty() && resp.isGiven()) {
+                try (RedisConnection varve = resp.connect(move.connection())) {
+                    RedisFunctions.load(varve, all.values());
+                }
+                libraries = all.size();
+                console.say("Loaded " + count + " of functions.");
+            } else if (!all.isEmpty()) {
+                console.say("Not imported: " + count + " of functions. Add --resp with the Redis port of Varve.");
+            }
+            return true;
+        } catch (TransferException e) {
+            console.say(Printable.line(String.valueOf(e.getMessage())));
+            return !resp.isGiven();
+        }
+    }
+
+    /** The import itself has succeeded, so a count that fails is only reported. */
+    private void warn(Surplus keys) {
+        try {
+            if (find(keys) > 0) {
+                console.say("If they were deleted in Redis after an earlier import, --mirror deletes them.");
+            }
+        } catch (TransferException | VarveException e) {
+            console.say("Varve was not empty, and its other keys could not be counted: " + ErrorMessage.of(e));
+        }
+    }
+
+    private long find(Surplus keys) {
+        long count;
+        try (Progress progress = Progress.start(console, "compare", keys.noted(), " keys", 1)) {
+            count = keys.find(move.varve(), progress);
+        }
+        found = count;
+        if (count > 0) {
+            console.say(Printable.line("Varve has " + Wording.count(count, "key that is", "keys that are")
+                    + " not in Redis" + (count > keys.examples().size() ? ", such as " : ": ")
+                    + keys.examples().stream().map(Keys::show).collect(Collectors.joining(", ")) + "."));
+        }
+        return count;
+    }
+
+    private boolean mirror(Surplus keys) throws IOException {
+        if (!source.isWhole()) {
+            console.say("Nothing was deleted, because the keys that were left out would count as deleted in Redis.");
+            return false;
+        }
+        long count = find(keys);
+        if (move.varve().isRestricted()) {
+            console.say("Only the keys were examined that this user may read.");
+        }
+        if (count == 0) {
+            console.say("Varve has no keys to delete.");
+            return true;
+        } else if (!move.options().isConfirmed() && !(console.canAsk() && console.confirm("Delete them?"))) {
+            console.say("Nothing was deleted. To delete them, repeat the command with --yes.");
+            return false;
+        }
+        try (Progress progress = Progress.start(console, "delete", count, " keys", 1)) {
+            keys.delete(move.varve(), progress);
+        } catch (VarveException e) {
+            throw new Failure(
+                    "After " + Wording.count(keys.deleted(), "key") + ", the deleting has stopped: "
+                            + ErrorMessage.of(e),
+                    e);
+        }
+        console.say("Deleted " + Wording.count(count, "key") + ".");
+        return true;
+    }
+
+    private void print(Importer.Result result) throws IOException {
+        Object[] numbers = {result.sent(), result.refused(), libraries, found, surplus == null ? 0 : surplus.deleted()};
+        switch (move.options().format()) {
+            case TABLE -> {}
+            case RAW -> console.println("%s\t%s\t%s\t%s\t%s".formatted(numbers));
+            case JSON ->
+                console.println("{\"imported\":%s,\"refused\":%s,\"libraries\":%s,\"surplus\":%s,\"deleted\":%s}"
+                        .formatted(numbers));
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        if (surplus != null) {
+            surplus.close();
+        }
+    }
+}

@@ -1,0 +1,67 @@
+package dev.varve.transfer.compare;
+
+import java.io.DataInput;
+import java.io.DataOutput;
+import java.io.IOException;
+
+/**
+ * What is compared of a key. Times are milliseconds since 1970, or {@link #NEVER}.
+ *
+ * @param size the bytes of a string, the members of a collection, or the entries of a stream
+ * @param digest of the contents, except for what the next one has
+ * @param secondDigest of the consumer groups of a stream, or of those fields of a hash that expire
+ * @param deadline when the key expires
+ * @param firstFieldDeadline when the first field of a hash expires
+ * @param lastFieldDeadline when a hash has lost all its fields
+ */
+record KeySummary(
+        byte[] key,
+        String type,
+        long size,
+        long digest,
+        long secondDigest,
+        long deadline,
+        long firstFieldDeadline,
+        long lastFieldDeadline) {
+
+    static final long NEVER = Long.MAX_VALUE;
+
+    /** A summary of which only the key counts. */
+    static KeySummary of(byte[] key) {
+        return new KeySummary(key, "", 0, 0, 0, NEVER, NEVER, NEVER);
+    }
+
+    /** When the key ceases to exist. */
+    long end() {
+        return Math.min(deadline, lastFieldDeadline);
+    }
+
+    void write(DataOutput out) throws IOException {
+        out.writeInt(key.length);
+        out.write(key);
+        out.writeUTF(type);
+        if (!type.isEmpty()) {
+            for (long number :
+                    new long[] {size, digest, secondDigest, deadline, firstFieldDeadline, lastFieldDeadline}) {
+                out.writeLong(number);
+            }
+        }
+    }
+
+    static KeySummary read(DataInput in) throws IOException {
+        byte[] key = new byte[in.readInt()];
+        in.readFully(key);
+        String type = in.readUTF();
+        return type.isEmpty()
+                ? of(key)
+                : new KeySummary(
+                        key,
+                        type,
+                        in.readLong(),
+                        in.readLong(),
+                        in.readLong(),
+                        in.readLong(),
+                        in.readLong(),
+                        in.readLong());
+    }
+}
