@@ -174,7 +174,7 @@ public final class ServeCommand implements Callable<Integer> {
             defaultValue = "32MiB",
             converter = Sizes.class,
             description = "Maximum rate at which this node sends its data to new nodes, and to nodes that were away for"
-                    + " long, in total. Default: ${DEFAULT-VALUE}.")
+                    + " long, in total. At least 1MiB. Default: ${DEFAULT-VALUE}.")
     private long catchUpRate;
 
     @Option(

@@ -125,6 +125,9 @@ abstract sealed class BalancerCommand implements Callable<Integer> {
 
         @Override
         public Integer call() throws IOException {
+            if (maxShardBytes != null && maxShardBytes < 1 << 20) {
+                throw new Usage("--max-shard-size is " + Sizes.exact(maxShardBytes) + ", but must be at least 1MiB.");
+            }
             return run(new ShardClient.Settings(
                     null, maxShardBytes, seconds("--replace-after", replaceAfter), seconds("--rest", rest)));
         }

@@ -59,7 +59,7 @@ final class RecoverCommand implements Callable<Integer> {
         ShardRecovery recovery;
         try (VarveClient client = connection.connect()) {
             ShardClient shards = new ShardClient(client, console, connection.timeout());
-            recovery = shards.recover(id, from, false);
+            recovery = check(shards, id);
             warn(recovery);
             if (!dryRun) {
                 confirm(recovery);
@@ -72,6 +72,18 @@ final class RecoverCommand implements Callable<Integer> {
                         ? result(recovery)
                         : Printable.json(recovery.toJson().strip()));
         return ExitCode.OK;
+    }
+
+    /** Without a leader, a node cannot confirm that a user is still an administrator. Its own secret works. */
+    private ShardRecovery check(ShardClient shards, int id) {
+        if (id == 0) {
+            console.say("Checking the recovery. While the root has no leader, that needs the node's admin secret:"
+                    + " run this on its machine, with VARVE_SECRET=$(tail -1 DATA/admin-secret).");
+        } else if (shards.rootLacksLeader()) {
+            throw new Failure("The root has no leader, so shard " + id + " cannot be recovered yet. Start most of the"
+                    + " root's voters, or recover it first with 'varve shards recover 0'. Nothing was changed.");
+        }
+        return shards.recover(id, from, false);
     }
 
     private static String name(ShardRecovery recovery) {

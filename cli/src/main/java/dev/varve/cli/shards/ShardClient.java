@@ -10,6 +10,7 @@ import dev.varve.client.OutcomeUnknownException;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
+import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.ReceivedProblem;
@@ -88,6 +89,12 @@ public final class ShardClient {
 
     ShardStatus status() {
         return ShardStatus.parse(page(client));
+    }
+
+    /** Returns false also if the node does not say. */
+    boolean rootLacksLeader() {
+        VarveClient.Page page = client.page(Routes.CLUSTER);
+        return page.status() == OK && ClusterStatus.parse(page.text()).leader() == null;
     }
 
     Result enable(int replicas, boolean paused) throws IOException {

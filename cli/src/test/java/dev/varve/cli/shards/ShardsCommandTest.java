@@ -44,6 +44,7 @@ class ShardsCommandTest {
     /** The next lists. The last one stays. */
     private final Queue<ShardStatus> lists = new ConcurrentLinkedQueue<>();
 
+    private volatile @Nullable String rootLeader = "a";
     private volatile int changeStatus = 200;
     private volatile String changeAnswer = "";
 
@@ -63,7 +64,7 @@ class ShardsCommandTest {
         boolean reads = exchange.getRequestMethod().equals("GET");
         String text = changeAnswer;
         if (exchange.getRequestURI().getPath().equals("/v1/cluster")) {
-            text = new ClusterStatus("c1", "a", "a", 1, null, null, List.of(), List.of(), true).toJson();
+            text = new ClusterStatus("c1", "a", rootLeader, 1, null, null, List.of(), List.of(), true).toJson();
         } else if (reads) {
             text = (lists.size() > 1 ? lists.remove() : lists.element()).toJson();
         } else {
@@ -226,6 +227,25 @@ class ShardsCommandTest {
                 .isZero();
         assertThat(shell.out()).startsWith("Shard 2 is recovered from node c");
         assertThat(changes).endsWith("POST /v1/shards/recover?shard=2&from=c&confirm=true");
+    }
+
+    @Test
+    void withoutALeaderTheRootIsRecoveredFirstWithTheAdminSecret() {
+        rootLeader = null;
+        assertThat(shell.run("shards", "recover", "2", "--from", "c", "--yes")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("The root has no leader", "varve shards recover 0");
+        assertThat(changes).isEmpty();
+
+        changeAnswer = new ShardRecovery(0, "c", 1, Instant.EPOCH, List.of("a", "b"), false).toJson();
+        assertThat(shell.run("shards", "recover", "0", "--from", "c", "--dry-run"))
+                .isZero();
+        assertThat(shell.err()).contains("admin-secret");
+    }
+
+    @Test
+    void aSizeBelowTheLeastIsRefusedByTheNameOfItsOption() {
+        assertThat(shell.run("shards", "set", "--max-shard-size", "0")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.err()).contains("--max-shard-size", "at least 1MiB");
     }
 
     @Test
