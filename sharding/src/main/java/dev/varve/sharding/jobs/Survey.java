@@ -161,8 +161,8 @@ final class Survey {
         }
         Store store = root.store();
         NodeResources resources = store.state().resources();
-        long roomBytes = ofRoot.usableBytes()
-                - (long) LOG_SEGMENTS * store.state().log().space().segmentBytes();
+        long roomBytes =
+                ofRoot.usableBytes() - (long) LOG_SEGMENTS * store.state().segmentBytes();
         ShardJobs present = jobs.get();
         return new NodeReport(
                 resources.replicaLimit(),

@@ -724,6 +724,11 @@ public final class StateMachine implements Closeable {
         applier.listenToDeletes(listener);
     }
 
+    /** Returns the largest usual size of a segment of the log. It is smaller on a small disk that shards share. */
+    public int segmentBytes() {
+        return log.space().segmentBytes();
+    }
+
     /** Reports changes of users. */
     public UserChanges users() {
         return users;
