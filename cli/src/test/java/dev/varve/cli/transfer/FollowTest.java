@@ -1,6 +1,7 @@
 package dev.varve.cli.transfer;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import dev.varve.cli.ExitCode;
@@ -8,8 +9,10 @@ import dev.varve.cli.Shell;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
+import dev.varve.testkit.network.FreePort;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -274,6 +277,29 @@ class FollowTest extends RedisFixture {
         send(masters.getLast(), "INCR {a}2");
         assertThat(moving.finish()).contains("follows its 2 masters");
         assertThat(stored()).containsOnlyKeys("p/{a}1", "p/{a}2", "p/{b}2");
+    }
+
+    @Test
+    void goesOnWithTheReplicaOfAMasterThatHasDied() throws Exception {
+        int bus = FreePort.find();
+        RedisAddress master = startRedis(NO_DELAY, "cluster-enabled yes", "cluster-port " + bus);
+        RedisAddress replica = startRedis(NO_DELAY, "cluster-enabled yes", "cluster-port " + FreePort.find());
+        String id = call(master, "CLUSTER MYID");
+        call(master, "CLUSTER ADDSLOTSRANGE 0 16383");
+        call(replica, "CLUSTER MEET 127.0.0.1 " + master.port() + " " + bus);
+        await(replica, "CLUSTER NODES", id);
+        call(replica, "CLUSTER REPLICATE " + id);
+        await(replica, "INFO replication", "master_link_status:up");
+        await(master, "CLUSTER NODES", "slave");
+        await(master, "CLUSTER INFO", "cluster_state:ok");
+        Import moving = new Import(as("", master)).following();
+        send(master, "INCR n", "WAIT 2 0");
+        assertThatThrownBy(() -> call(master, "SHUTDOWN NOSAVE NOW")).isInstanceOf(IOException.class);
+        call(replica, "CLUSTER FAILOVER TAKEOVER");
+        await(replica, "CLUSTER INFO", "cluster_state:ok");
+        call(replica, "INCR n");
+        moving.finish();
+        assertThat(call(varve(), "GET n")).isEqualTo("2");
     }
 
     @Test

@@ -20,6 +20,7 @@ final class Masters {
     private final RedisSource.Connector connector;
     private final boolean isCluster;
     private final List<Slots> slots;
+    private final List<RedisAddress> replicas;
     private volatile Map<Slots, RedisAddress> known;
 
     /** @throws TransferException if the source cannot be followed */
@@ -32,6 +33,7 @@ final class Masters {
             var _ = offset(info);
             isCluster = info.isInCluster();
             known = isCluster ? bySlots(redis, address) : Map.of(Slots.ALL, address);
+            replicas = isCluster ? RedisCluster.replicas(redis, address) : List.of();
             slots = List.copyOf(known.keySet());
         } catch (IOException e) {
             throw RedisSource.unreachable(address, e);
@@ -83,6 +85,7 @@ final class Masters {
         }
         Set<RedisAddress> nodes = new LinkedHashSet<>(known.values());
         nodes.add(address);
+        nodes.addAll(replicas);
         IOException failure = new IOException("no node answers");
         for (RedisAddress node : nodes) {
             try (RedisConnection redis = connect(node)) {

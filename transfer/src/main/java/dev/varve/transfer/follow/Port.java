@@ -49,7 +49,7 @@ public final class Port implements AutoCloseable {
                     outage.answered();
                     return reply;
                 }
-                trouble = "Varve answers: " + refusal.message() + ".";
+                trouble = "Varve answers: " + sentence(refusal.message());
             } catch (IOException e) {
                 trouble = "The port of --resp does not answer: " + RedisSource.describe(e) + ".";
             }
@@ -75,7 +75,11 @@ public final class Port implements AutoCloseable {
     }
 
     static TransferException refused(String purpose, String error) {
-        return new TransferException("Varve cannot " + purpose + ": " + error + (error.endsWith(".") ? "" : "."));
+        return new TransferException("Varve cannot " + purpose + ": " + sentence(error));
+    }
+
+    private static String sentence(String error) {
+        return error.endsWith(".") ? error : error + ".";
     }
 
     @Override

@@ -124,6 +124,14 @@ public record RedisCluster(Map<RedisAddress, List<String>> masters) {
         return crc & (SLOTS - 1);
     }
 
+    /** Returns the replicas that a node knows. One of them may be the next master. */
+    public static List<RedisAddress> replicas(RedisConnection redis, RedisAddress address) throws IOException {
+        return nodes(redis).stream()
+                .filter(node -> node.flags().contains("slave") && !node.flags().contains("noaddr"))
+                .map(node -> node.address(address))
+                .toList();
+    }
+
     private static List<Node> nodes(RedisConnection redis) throws IOException {
         String text = redis.call("CLUSTER", "NODES") instanceof byte[] bytes ? new String(bytes, UTF_8) : "";
         return text.lines().map(Node::parse).toList();
