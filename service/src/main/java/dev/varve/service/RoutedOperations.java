@@ -78,9 +78,10 @@ final class RoutedOperations extends RoutedRead {
         }
     }
 
+    /** Asks for the exact size first. A large command may leave too little memory for a multiple of it. */
     @Override
     long nextBytes(long neededBytes) {
-        boolean grows = lackedMemory || operations.stream().anyMatch(EncodedOperation.class::isInstance);
+        boolean grows = lackedMemory;
         lackedMemory = true;
         return OperationsRead.bytesToTry(reader, neededBytes, grows);
     }

@@ -294,6 +294,20 @@ class SizesTest {
         });
     }
 
+    /** The command takes most of the memory for requests. A node that lacks the shard needs more for the answer. */
+    @Test
+    void aLargeCommandReadsALargeValueThroughEachNode() throws Exception {
+        Row row = new Row(Need.READ, "pfcount <$key>", null);
+        plant(SHORT, 1);
+        for (String target : targets) {
+            try (Wire wire = nodes.connect(target, true, null)) {
+                assertThat(exchange(wire, row, SHORT.withKeys(100_000, SHORT.key()), target)
+                                .text())
+                        .startsWith("-WRONGTYPE");
+            }
+        }
+    }
+
     private static int most(Row row) {
         if (row.isRedis()) {
             return REDIS_ARGUMENTS_MAX / (row.has("$value") ? 2 : 1);
