@@ -111,7 +111,7 @@ public final class Progress implements Display.Task {
         }
     }
 
-    /** Returns a meter of bytes, whose sum stands behind a bar that counts something else. */
+    /** Returns a meter of bytes, whose sum is shown after a bar that counts something else. */
     public Meter bytesBehind() {
         AtomicLong sum = new AtomicLong();
         return new Meter() {

@@ -12,7 +12,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
-/** Follows all masters of a Redis until it is told to stop, and then finishes the move. */
+/** Follows all masters of a Redis until the user stops it, and then finishes the move. */
 public final class Following {
 
     private static final long SAMPLE_MILLIS = 250;
