@@ -110,20 +110,17 @@ final class BitCommands {
     }
 
     private static void bitcount(Call call, ReplyWriter out) {
-        StringValue value = StringValue.borrow(call, 1);
-        if (!value.exists()) {
-            out.integer(0);
-            return;
-        }
         if (call.size() == 3 || call.size() > 5) {
             throw CommandException.syntax();
         }
         long start = call.size() > 2 ? call.number(2) : 0;
         long end = call.size() > 2 ? call.number(3) : -1;
+        boolean inBits = isInBits(call, 4);
+        StringValue value = StringValue.borrow(call, 1);
         long count = 0;
         if (start >= 0 || end >= start) {
             byte[] bytes = value.bytes();
-            Range range = Range.of(start, end, value.length(), isInBits(call, 4));
+            Range range = Range.of(start, end, value.length(), inBits);
             if (!range.isEmpty()) {
                 call.view().spend((range.lastByte() - range.firstByte()) / StringValue.STEP_BYTES);
                 for (int i = range.firstByte(); i <= range.lastByte(); i++) {
@@ -139,19 +136,20 @@ final class BitCommands {
         if (bit != 0 && bit != 1) {
             throw new CommandException("ERR The bit argument must be 1 or 0.");
         }
-        StringValue value = StringValue.borrow(call, 1);
-        if (!value.exists()) {
-            out.integer(bit == 1 ? -1 : 0);
-            return;
-        }
         if (call.size() > 6) {
             throw CommandException.syntax();
         }
         long start = call.size() > 3 ? call.number(3) : 0;
         boolean inBits = isInBits(call, 5);
         boolean hasEnd = call.size() > 4;
+        long end = hasEnd ? call.number(4) : -1;
+        StringValue value = StringValue.borrow(call, 1);
+        if (!value.exists()) {
+            out.integer(bit == 1 ? -1 : 0);
+            return;
+        }
         byte[] bytes = value.bytes();
-        Range range = Range.of(start, hasEnd ? call.number(4) : -1, value.length(), inBits);
+        Range range = Range.of(start, end, value.length(), inBits);
         if (range.isEmpty()) {
             out.integer(-1);
             return;

@@ -7,8 +7,8 @@ import java.util.concurrent.TimeUnit;
 /** The commands without keys that scripts may call. */
 public final class GeneralCommands {
 
-    /** The version of Redis that clients see. Some need at least 7.2. */
-    public static final String REDIS_VERSION = "7.2.4";
+    /** The version of Redis that clients see. Some choose their commands by it, or cache only from 7.4 on. */
+    public static final String REDIS_VERSION = "7.4.7";
 
     private GeneralCommands() {}
 

@@ -51,7 +51,9 @@ public record KeySearch(
         String type = null;
         long count = COUNT_DEFAULT;
         for (int i = 2; i < arguments.size(); i += 2) {
-            if (i + 1 == arguments.size()) {
+            if (arguments.is(i, "NOVALUES")) {
+                throw MemberScan.misplacedNoValues();
+            } else if (i + 1 == arguments.size()) {
                 throw CommandException.syntax();
             } else if (arguments.is(i, "MATCH")) {
                 pattern = new Glob(arguments.bytes(i + 1));

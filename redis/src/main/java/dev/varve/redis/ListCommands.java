@@ -127,7 +127,7 @@ final class ListCommands {
         }
         long index = index(call.number(2), list);
         if (index < 0 && list.size() <= Integer.MAX_VALUE) {
-            index = index(call.number(2) << 32 >> 32, list); // Redis 7.2 uses only the lower 32 bits.
+            index = index(call.number(2) << 32 >> 32, list); // Redis uses only the lower 32 bits.
         }
         if (index < 0) {
             throw new CommandException("ERR index out of range");
@@ -162,9 +162,9 @@ final class ListCommands {
     }
 
     private static void lrem(Call call, ReplyWriter out) {
-        long count = call.number(2);
+        long count = Counts.signed(call, 2);
         ElementList list = list(call, 1);
-        long countMax = count == 0 || count == Long.MIN_VALUE ? Long.MAX_VALUE : Math.abs(count);
+        long countMax = count == 0 ? Long.MAX_VALUE : Math.abs(count);
         out.integer(list == null ? 0 : list.remove(count < 0 ? LAST : FIRST, call.bytes(3), countMax));
     }
 

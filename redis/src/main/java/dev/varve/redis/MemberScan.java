@@ -31,25 +31,35 @@ final class MemberScan implements Rows.Visitor {
     private long remaining = COUNT_DEFAULT;
     private @Nullable Glob pattern;
     private int patternBytes;
+    private boolean withValues = true;
     private long matchWork;
     private long foundBytes;
 
     private MemberScan(Call call, NamedCollection members) {
         this.view = call.view();
         this.members = members;
-        for (int i = 3; i < call.size(); i += 2) {
+        for (int i = 3; i < call.size(); i++) {
             if (i + 1 < call.size() && call.is(i, "COUNT")) {
-                remaining = call.number(i + 1);
+                remaining = call.number(++i);
                 if (remaining < 1) {
                     throw CommandException.syntax();
                 }
             } else if (i + 1 < call.size() && call.is(i, "MATCH")) {
-                pattern = new Glob(call.bytes(i + 1));
-                patternBytes = call.bytes(i + 1).length;
+                pattern = new Glob(call.bytes(++i));
+                patternBytes = call.bytes(i).length;
+            } else if (call.is(i, "NOVALUES")) {
+                if (!(members instanceof Hash)) {
+                    throw misplacedNoValues();
+                }
+                withValues = false;
             } else {
                 throw CommandException.syntax();
             }
         }
+    }
+
+    static CommandException misplacedNoValues() {
+        return new CommandException("ERR NOVALUES option can only be used in HSCAN");
     }
 
     static void reply(Call call, ReplyWriter out, KeyType type) {
@@ -68,7 +78,7 @@ final class MemberScan implements Rows.Visitor {
         found.forEach(out::bulk);
     }
 
-    /** Parses a cursor as C's {@code strtoul} does: an empty text is 0, and a negative number wraps around. */
+    /** An empty text is 0, and a negative number wraps around, as until Redis 7.2. Some clients send such cursors. */
     private static long cursor(String text) {
         try {
             boolean negative = text.startsWith("-") && !text.startsWith("-+");
@@ -96,7 +106,7 @@ final class MemberScan implements Rows.Visitor {
         byte[] name = members.name(row);
         if (matches(name)) {
             add(name);
-            if (members instanceof Hash) {
+            if (members instanceof Hash && withValues) {
                 add(Hash.value(row));
             } else if (members instanceof SortedSet) {
                 add(Doubles.bytes(SortedSet.score(row)));

@@ -45,16 +45,12 @@ public final class StreamRead {
 
     private record Delivery(StreamId id, @Nullable Entry entry) {}
 
-    private StreamRead(Arguments arguments, boolean inScript) {
+    private StreamRead(Arguments arguments) {
         boolean grouped = arguments.is(0, "XREADGROUP");
         name = grouped ? "xreadgroup" : "xread";
         for (int i = 1; i < arguments.size() && firstKey == 0; i++) {
             int more = arguments.size() - i - 1;
             if (more > 0 && arguments.is(i, "BLOCK")) {
-                if (inScript) {
-                    throw new CommandException(
-                            "ERR " + arguments.shown(0) + " command is not allowed with BLOCK option from scripts");
-                }
                 blockMillis = timeout(arguments, ++i);
             } else if (more > 0 && arguments.is(i, "COUNT")) {
                 long number = arguments.number(++i);
@@ -102,7 +98,7 @@ public final class StreamRead {
     /** Returns the indexes of the keys, or none if the options are wrong. */
     static int[] findKeys(Arguments arguments) {
         try {
-            StreamRead read = new StreamRead(arguments, false);
+            StreamRead read = new StreamRead(arguments);
             return IntStream.range(read.firstKey, read.firstKey + read.keyCount).toArray();
         } catch (CommandException e) {
             return new int[0];
@@ -115,21 +111,17 @@ public final class StreamRead {
      * @throws CommandException if its options are wrong
      */
     public static long blockMillis(Arguments arguments) {
-        return new StreamRead(arguments, false).blockMillis;
-    }
-
-    /** Refuses a command that a script may not call, because it has {@code BLOCK}. */
-    public static void checkInScript(Arguments arguments) {
-        var _ = new StreamRead(arguments, true);
+        return new StreamRead(arguments).blockMillis;
     }
 
     /**
-     * Returns the arguments with the last id of its stream in place of each {@code $}.
+     * Returns the arguments with the last id of its stream in place of each {@code $}. A {@code +} stays, since
+     * it means the newest entry at the time of the reply.
      *
      * @throws CommandException if the command would be refused now
      */
     public static Arguments resolved(Call call) {
-        StreamRead read = new StreamRead(call, false);
+        StreamRead read = new StreamRead(call);
         StreamId[] ids = read.check(call);
         byte[][] all = IntStream.range(0, call.size()).mapToObj(call::bytes).toArray(byte[][]::new);
         for (int i = 0; i < ids.length; i++) {
@@ -144,7 +136,7 @@ public final class StreamRead {
      * on while a key has another type. {@code XREADGROUP} is also ready to fail, and to create its consumer.
      */
     public static boolean isReady(Call call) {
-        return new StreamRead(call, false).isReady(call, false);
+        return new StreamRead(call).isReady(call, false);
     }
 
     /**
@@ -152,7 +144,7 @@ public final class StreamRead {
      * minute, so that a consumer that keeps waiting does not look dead in {@code XINFO CONSUMERS}.
      */
     public static boolean isReadyAtFirst(Call call) {
-        return new StreamRead(call, false).isReady(call, true);
+        return new StreamRead(call).isReady(call, true);
     }
 
     private boolean isReady(Call call, boolean first) {
@@ -161,7 +153,7 @@ public final class StreamRead {
             boolean isStream = call.view().type(call.key(key)) == KeyType.STREAM;
             Stream stream = isStream ? StreamArguments.stream(call, key) : null;
             if (groupIndex == 0) {
-                if (stream != null && stream.top().isAfter(StreamArguments.id(call, key + keyCount))) {
+                if (stream != null && stream.top().isAfter(id(call, key, stream))) {
                     return true;
                 }
                 continue;
@@ -198,13 +190,17 @@ public final class StreamRead {
 
     private StreamId id(Call call, int keyIndex, @Nullable Stream stream) {
         int index = keyIndex + keyCount;
-        if (call.is(index, "$")) {
-            if (groupIndex != 0) {
-                throw new CommandException("ERR The $ ID is meaningless in the context of XREADGROUP: you want to read"
-                        + " the history of this consumer by specifying a proper ID, or use the > ID to get new"
-                        + " messages. The $ ID would just return an empty result set.");
-            }
+        if (groupIndex != 0 && (call.is(index, "$") || call.is(index, "+"))) {
+            String sign = call.text(index);
+            throw new CommandException("ERR The " + sign + " ID is meaningless in the context of XREADGROUP: you want"
+                    + " to read the history of this consumer by specifying a proper ID, or use the > ID to get new"
+                    + " messages. The " + sign + " ID would just return an empty result set.");
+        } else if (call.is(index, "$")) {
             return stream == null ? StreamId.MIN : stream.lastId();
+        } else if (call.is(index, "+")) {
+            return stream == null || stream.length() == 0
+                    ? StreamId.MIN
+                    : stream.top().previous();
         } else if (call.is(index, ">")) {
             if (groupIndex == 0) {
                 throw new CommandException("ERR The > ID can be specified only when calling XREADGROUP using the GROUP"
@@ -216,7 +212,7 @@ public final class StreamRead {
     }
 
     static void run(Call call, ReplyWriter out) {
-        new StreamRead(call, false).read(call, out);
+        new StreamRead(call).read(call, out);
     }
 
     private void read(Call call, ReplyWriter out) {

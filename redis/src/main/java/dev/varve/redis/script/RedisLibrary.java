@@ -127,7 +127,7 @@ final class RedisLibrary {
         } else if (level == null) {
             throw refusal(frame, "First argument must be a number (log level).");
         } else if (level.intValue() < 0 || level.intValue() >= LOG_LEVELS.size()) {
-            throw refusal(frame, "Invalid debug level.");
+            throw refusal(frame, "Invalid log level.");
         } else if (level.intValue() < LOG_NOTICE) {
             return;
         }

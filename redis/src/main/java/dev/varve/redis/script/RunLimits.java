@@ -69,6 +69,13 @@ final class RunLimits implements Supervisor, AutoCloseable {
         checkTime(0);
     }
 
+    /** Returns the processor time of this run so far, after a check of the limits. */
+    long computedNanos() {
+        long elapsedNanos = scripts.nanos() - startNanos;
+        checkTime(elapsedNanos);
+        return computedNanos(elapsedNanos);
+    }
+
     /** Returns the processor time of this run. Its first milliseconds are estimated. */
     private long computedNanos(long elapsedNanos) {
         if (readsCpu) {

@@ -33,6 +33,9 @@ final class ScriptGlobals {
         globals.put("cmsgpack", messagePack());
         globals.put("struct", StructLibrary.create());
         globals.put("bit", BitLibrary.create());
+        LuaTable os = new LuaTable();
+        os.put("clock", Builtin.number(frame -> ScriptRun.of(frame).clockSeconds()));
+        globals.put("os", os);
         LuaTable math = (LuaTable) Objects.requireNonNull(globals.get("math"));
         math.put("random", Builtin.number(frame -> ScriptRun.of(frame).random().next(frame)));
         math.put(

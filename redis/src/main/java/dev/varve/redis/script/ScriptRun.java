@@ -18,7 +18,6 @@ import dev.varve.redis.RedisCommand;
 import dev.varve.redis.RedisCommand.Flag;
 import dev.varve.redis.RedisCommands;
 import dev.varve.redis.ReplyWriter;
-import dev.varve.redis.StreamRead;
 import dev.varve.storage.StoreException;
 import java.util.ArrayList;
 import java.util.List;
@@ -40,7 +39,7 @@ final class ScriptRun {
                     + " config debug discard eval eval_ro evalsha evalsha_ro exec fcall fcall_ro function hello lastsave"
                     + " latency module monitor multi psubscribe pubsub punsubscribe quit readonly readwrite reset role"
                     + " save script sentinel shutdown slowlog ssubscribe subscribe sunsubscribe unsubscribe unwatch"
-                    + " waitaof watch")
+                    + " watch")
             .split(" ", -1));
 
     private final Scripts scripts;
@@ -181,8 +180,6 @@ final class ScriptRun {
             throw notAllowed();
         } else if (readOnly && command.has(Flag.WRITE)) {
             throw new CommandException("ERR Write commands are not allowed from read-only scripts.");
-        } else if (command.has(Flag.BLOCKING) && command.category().equals("stream")) {
-            StreamRead.checkInScript(call);
         }
         command.function().run(call, reply);
     }
@@ -194,6 +191,11 @@ final class ScriptRun {
             reply.ok();
         } else if (call.is(0, "WAIT")) {
             requireArity(call.size() == 3);
+            reply.integer(0);
+        } else if (call.is(0, "WAITAOF")) {
+            requireArity(call.size() == 4);
+            reply.array(2);
+            reply.integer(1);
             reply.integer(0);
         } else if (NOT_ALLOWED.contains(call.shown(0).toLowerCase(Locale.ROOT))) {
             throw notAllowed();
@@ -217,6 +219,11 @@ final class ScriptRun {
             throw RedisLibrary.refusal(frame, "redis.register_function can only be called on FUNCTION LOAD command");
         }
         return registry;
+    }
+
+    /** {@code os.clock()}. */
+    double clockSeconds() {
+        return limits.computedNanos() / 1e9;
     }
 
     LuaTable keys() {

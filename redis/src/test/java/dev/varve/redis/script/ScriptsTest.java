@@ -76,7 +76,11 @@ class ScriptsTest {
             return {pcall(redis.call, 'nope')} => *2 _ $44 ERR Unknown Redis command called from script
             return redis.call('blpop', 'none', 0) => _
             redis.call('get', {}) => -ERR Lua redis lib command arguments must be strings or integers script: SHA, on @user_script:1.
-            return os => -ERR user_script:1: Script attempted to access nonexistent global variable 'os' script: SHA, on @user_script:1.
+            return io => -ERR user_script:1: Script attempted to access nonexistent global variable 'io' script: SHA, on @user_script:1.
+            return {next(os) == 'clock', next(os, 'clock') == nil, os.clock()} => *3 :1 :1 :0
+            os.clock = 1 => -ERR user_script:1: Attempt to modify a readonly table script: SHA, on @user_script:1.
+            return redis.call('xread', 'block', 0, 'streams', 'none', '$') => _
+            return redis.call('waitaof', 1, 1, 0) => *2 :1 :0
             redis.call = 1 => -ERR user_script:1: Attempt to modify a readonly table script: SHA, on @user_script:1.
             return cjson.encode({a = {1, cjson.null, 'é/'}, b = {}}) => $28 {"a":[1,null,"é\\/"],"b":{}}
             return cjson.decode('{"a": [1, "\\\\u0041"]}').a => *2 :1 $1 A

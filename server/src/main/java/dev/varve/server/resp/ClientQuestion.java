@@ -17,12 +17,16 @@ import java.util.Set;
  * What {@code CLIENT LIST}, {@code KILL} or {@code UNBLOCK} asks of each node.
  *
  * @param asker the id of the connection that asks
- * @param filters the values that each property of a connection may have, as {@link Clients#property} names them
+ * @param filters the values that each property of a connection may have, as {@link Clients#property} names them.
+ *     {@link #AGE} is the exception
  */
 record ClientQuestion(Action action, long asker, Map<String, Set<String>> filters) {
 
     /** More ids than these make no sense in one command, and the question goes to all nodes. */
     private static final int ARGUMENTS_MAX = 10_000;
+
+    /** A filter whose value is the least age in seconds. A node that does not know a filter affects no connection. */
+    static final String AGE = "maxage";
 
     enum Action {
         LIST,
@@ -88,6 +92,7 @@ record ClientQuestion(Action action, long asker, Map<String, Set<String>> filter
                 case "id" -> only(filters, property, id(arguments, i + 1, "client-id should be greater than 0"));
                 case "type" -> only(filters, property, type(arguments, i + 1));
                 case "addr", "laddr", "user" -> only(filters, property, arguments.kept(i + 1));
+                case AGE -> filters.put(AGE, Set.of(age(arguments, i + 1)));
                 case "skipme" -> {
                     sparesAsker = arguments.is(i + 1, "YES");
                     if (!sparesAsker && !arguments.is(i + 1, "NO")) {
@@ -118,6 +123,16 @@ record ClientQuestion(Action action, long asker, Map<String, Set<String>> filter
             throw new CommandException("ERR " + error);
         }
         return id.toString();
+    }
+
+    private static String age(Arguments arguments, int index) {
+        Long seconds = Numbers.parse(arguments.bytes(index));
+        if (seconds == null) {
+            throw new CommandException("ERR maxage is not an integer or out of range");
+        } else if (seconds < 1) {
+            throw new CommandException("ERR maxage should be greater than 0");
+        }
+        return seconds.toString();
     }
 
     private static String type(Arguments arguments, int index) {

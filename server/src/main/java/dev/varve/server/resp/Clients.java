@@ -16,6 +16,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
@@ -131,7 +132,15 @@ final class Clients {
 
     private static boolean matches(RespConnection connection, ClientQuestion question) {
         return question.filters().entrySet().stream()
-                .allMatch(filter -> filter.getValue().contains(property(connection, filter.getKey())));
+                .allMatch(filter -> matches(connection, filter.getKey(), filter.getValue()));
+    }
+
+    private static boolean matches(RespConnection connection, String name, Set<String> values) {
+        if (name.equals(ClientQuestion.AGE)) {
+            long seconds = connection.session().ageSeconds(connection.loop().now());
+            return values.stream().anyMatch(least -> seconds >= Long.parseLong(least));
+        }
+        return values.contains(property(connection, name));
     }
 
     private static boolean affect(RespConnection connection, ClientQuestion question) {
@@ -163,7 +172,7 @@ final class Clients {
         };
     }
 
-    /** Describes a connection with the fields of Redis 7.2. Some clients refuse other fields. */
+    /** Describes a connection with the fields of Redis 7.2. Some clients refuse later ones, such as "watch". */
     static String line(RespConnection connection) {
         Session session = connection.session();
         long now = connection.loop().now();

@@ -36,6 +36,7 @@ final class ClusterProtocol {
                 switch (arguments.text(1).toUpperCase(Locale.ROOT)) {
                     case "INFO" -> out -> out.verbatim(info(topology));
                     case "MYID" -> out -> out.bulk(topology.ownId());
+                    case "MYSHARDID" -> out -> out.bulk(topology.shardId());
                     case "NODES" -> out -> out.verbatim(nodes(topology));
                     case "SLOTS" -> out -> slots(out, topology);
                     default -> out -> shards(out, topology);

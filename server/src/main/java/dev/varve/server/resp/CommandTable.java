@@ -53,7 +53,9 @@ final class CommandTable {
                         + "myid:2,help:2",
                 (connection, arguments) ->
                         Plan.reply(connection.server().sentinel().answer(arguments)));
-        plan("cluster -2 0 0 0 slow - info:2,myid:2,nodes:2,slots:2,shards:2,keyslot:3", ClusterProtocol::cluster);
+        plan(
+                "cluster -2 0 0 0 slow - info:2,myid:2,myshardid:2,nodes:2,slots:2,shards:2,keyslot:3",
+                ClusterProtocol::cluster);
         plan("asking 1 0 0 0 fast,connection fast", ClusterProtocol::asking);
 
         add(RespCommand.of(
@@ -61,9 +63,11 @@ final class CommandTable {
         fixed("time 1 0 0 0 fast loading,stale,fast", GeneralCommands::time);
         plan("role 1 0 0 0 admin,fast,dangerous noscript,loading,stale,fast", ServerCommands::role);
         add(RespCommand.of(
-                "wait 3 0 0 0 slow,connection noscript", ServerCommands::waitFor, ServerCommands::waitInTransaction));
+                "wait 3 0 0 0 slow,blocking,connection blocking",
+                ServerCommands::waitFor,
+                ServerCommands::waitInTransaction));
         add(RespCommand.of(
-                "waitaof 4 0 0 0 slow,connection noscript",
+                "waitaof 4 0 0 0 slow,blocking,connection blocking",
                 ServerCommands::waitFor,
                 ServerCommands::waitInTransaction));
         String saves = " 0 0 0 admin,slow,dangerous admin,noscript";

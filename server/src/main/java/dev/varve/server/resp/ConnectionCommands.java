@@ -2,7 +2,6 @@ package dev.varve.server.resp;
 
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
-import dev.varve.redis.GeneralCommands;
 import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.service.ServiceException;
@@ -73,6 +72,7 @@ final class ConnectionCommands {
         if (connection.login().isStranger()) {
             throw CommandException.unauthenticated(NOT_LOGGED_IN);
         }
+        String redisVersion = connection.server().redisVersion();
         if (name != null) {
             session.setName(name);
         }
@@ -83,7 +83,7 @@ final class ConnectionCommands {
             out.bulk("server");
             out.bulk("redis");
             out.bulk("version");
-            out.bulk(GeneralCommands.REDIS_VERSION);
+            out.bulk(redisVersion);
             out.bulk("proto");
             out.integer(version ? 3 : 2);
             out.bulk("id");

@@ -37,7 +37,7 @@ final class Help {
                 Show the id of this connection.
             INFO
                 Describe this connection.
-            KILL <address> | KILL [ID|TYPE|USER|ADDR|LADDR|SKIPME <value>] ...
+            KILL <address> | KILL [ID|TYPE|USER|ADDR|LADDR|MAXAGE|SKIPME <value>] ...
                 Close the matching connections on all nodes. Those of other users need the right admin.
             LIST [TYPE <type> | ID <id> ...]
                 Describe the connections of all nodes. Those of other users need the right admin.
@@ -64,8 +64,8 @@ final class Help {
                 Tell whether this node knows a leader. Like the others, it needs the server's option --resp-cluster.
             KEYSLOT <key>
                 Compute the hash slot of a key.
-            MYID
-                Show the id of this node.
+            MYID, MYSHARDID
+                Show the id of this node, or the id that all nodes have in common.
             NODES, SHARDS, SLOTS
                 Describe the leader as the master of all slots, and the other members as its replicas.
             """,

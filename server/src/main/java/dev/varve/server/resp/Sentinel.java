@@ -162,6 +162,7 @@ final class Sentinel {
         return new Topology(
                 Stream.concat(Stream.of(first), nodes.values().stream()).toList(),
                 id(status.node()),
+                id("shard " + name),
                 status.term(),
                 isCutOff());
     }

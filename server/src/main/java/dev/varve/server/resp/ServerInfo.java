@@ -3,7 +3,6 @@ package dev.varve.server.resp;
 import dev.varve.commands.functions.Libraries;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
-import dev.varve.redis.GeneralCommands;
 import dev.varve.redis.Plan;
 import dev.varve.server.metrics.ProcessUsage;
 import dev.varve.server.metrics.Tally;
@@ -120,7 +119,7 @@ final class ServerInfo {
         return switch (section) {
             case SERVER ->
                 lines(
-                        "redis_version:" + GeneralCommands.REDIS_VERSION,
+                        "redis_version:" + server.redisVersion(),
                         "redis_mode:" + server.mode(),
                         "arch_bits:" + System.getProperty("sun.arch.data.model", "64"),
                         "run_id:" + server.runId(),

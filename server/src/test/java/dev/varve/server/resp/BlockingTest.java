@@ -49,6 +49,7 @@ class BlockingTest extends WaitingFixture {
             BZMPOP 0 1 k MAX                        | ZADD k 1 x 2 y  | *2 k *1 *2 y 2
             XREAD BLOCK 0 STREAMS s $               | XADD s 2-0 f v  | *1 *2 s *1 *2 2-0 *2 f v
             XREAD BLOCK 0 STREAMS k s $ $           | XADD k 1-0 f v  | *1 *2 k *1 *2 1-0 *2 f v
+            XREAD BLOCK 0 STREAMS k +               | XADD k 1-0 f v  | *1 *2 k *1 *2 1-0 *2 f v
             XREADGROUP GROUP g c BLOCK 0 STREAMS s > | XADD s 2-0 f v | *1 *2 s *1 *2 2-0 *2 f v
             """)
     void eachCommandWaitsForItsElementInItsDatabase(String command, String write, String reply) throws Exception {

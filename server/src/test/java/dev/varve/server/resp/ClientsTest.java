@@ -55,6 +55,18 @@ class ClientsTest extends WaitingFixture {
     }
 
     @Test
+    void killSparesConnectionsThatAreYoungerThanMaxage() throws Exception {
+        RedisSocket victim = connect();
+        String kill = "CLIENT KILL ID " + id(victim) + " MAXAGE ";
+
+        assertThat(call(other, kill + "100000")).isEqualTo(":0");
+        assertThat(call(other, kill + "0")).isEqualTo("-ERR maxage should be greater than 0");
+        assertThat(call(other, kill + "old")).isEqualTo("-ERR maxage is not an integer or out of range");
+        until("it is a second old", () -> call(other, kill + "1").equals(":1"));
+        assertThatIOException().isThrownBy(victim::reply);
+    }
+
+    @Test
     void unblockEndsABlockingCommand() throws Exception {
         RedisSocket worker = connect();
         String id = id(worker);

@@ -46,6 +46,9 @@ class ClusterProtocolTest {
             String id = WaitingFixture.call(client, "CLUSTER MYID");
 
             assertThat(id).matches("[0-9a-f]{40}");
+            assertThat(WaitingFixture.call(client, "CLUSTER MYSHARDID"))
+                    .matches("[0-9a-f]{40}")
+                    .isNotEqualTo(id);
             assertThat(WaitingFixture.call(client, "CLUSTER SLOTS"))
                     .isEqualTo("*1 *3 :0 :16383 *4 cache.example :7000 " + id + " *0");
             assertThat(WaitingFixture.call(client, "CLUSTER NODES"))

@@ -95,6 +95,17 @@ class CollectionCommandsTest {
     }
 
     @Test
+    void onlyTheScanOfAHashCanLeaveOutValues() throws IOException {
+        call("HSET valued a 1 b 2 ab 3");
+        call("ZADD scored 1 a");
+        Reply page = call("HSCAN valued 0 NOVALUES MATCH a* COUNT 9");
+        assertThat(strings(page.elements().getLast())).containsExactly("a", "ab");
+        for (String scan : List.of("ZSCAN scored 0 NOVALUES", "SCAN 0 NOVALUES")) {
+            assertThat(call(scan).text()).isEqualTo("-ERR NOVALUES option can only be used in HSCAN");
+        }
+    }
+
+    @Test
     void rotatingAListOfOneElementKeepsItsDeadline() throws IOException {
         call("RPUSH rotated a");
         call("EXPIRE rotated 100000");

@@ -41,6 +41,7 @@ final class FamilyComparison {
     private final RedisSocket varve;
     private final List<Mode> modes;
     private final boolean redis70;
+    private final boolean redis74;
 
     /** The commands of the round so far. */
     private final List<List<String>> history = new ArrayList<>();
@@ -50,6 +51,7 @@ final class FamilyComparison {
         this.varve = varve;
         this.modes = modes;
         this.redis70 = redis.call("INFO", "server").contains("redis_version:7.0.");
+        this.redis74 = redis.call("INFO", "server").contains("redis_version:7.4.");
     }
 
     /** Returns the first difference of each round that has one. */
@@ -58,7 +60,7 @@ final class FamilyComparison {
         List<String> differences = new ArrayList<>();
         for (int round = 0; round * ROUND_COMMANDS < commands && differences.size() < DIFFERENCES_MAX; round++) {
             Random random = new Random(seed * 1_000_003 + round);
-            RandomFamily family = generator.apply(new RandomFamily.Round(random, round % 2 == 1, redis70));
+            RandomFamily family = generator.apply(new RandomFamily.Round(random, round % 2 == 1, redis70, redis74));
             int version = 2 + round / 2 % 2;
             String difference = compareRound(family, version);
             if (difference != null) {
@@ -120,6 +122,9 @@ final class FamilyComparison {
         }
         if (isBlockingPop && redis70 && words.stream().anyMatch(word -> word.matches("\\d{19}"))) {
             return false; // In Redis 7.0 such a timeout overflows, and counts as negative.
+        }
+        if (mode == Mode.LUA && !redis74 && words.stream().anyMatch("BLOCK"::equalsIgnoreCase)) {
+            return false; // Scripts may give this option since Redis 7.4.
         }
         RedisCommand command = RedisCommands.find(words.getFirst().getBytes(ISO_8859_1));
         if (command == null || !command.accepts(words.size())) {

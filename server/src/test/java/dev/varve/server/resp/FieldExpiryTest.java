@@ -2,6 +2,7 @@ package dev.varve.server.resp;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.protocol.ClusterStatus;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.StoppedTime;
@@ -14,6 +15,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -145,6 +147,22 @@ class FieldExpiryTest {
 
         await("EXISTS large renamed copied shared renewed steps", ":0");
         await("MEMORY USAGE stays", call("MEMORY USAGE plain"));
+    }
+
+    @Test
+    void clientsSeeRedis74OnlyIfFieldsCanExpire() throws IOException {
+        start(ClusterLevel.REDIS);
+        expect("SET a 1 = +OK");
+        assertThat(List.of(call("HELLO"), call("INFO server"))).allMatch(reply -> reply.contains("7.2.4"));
+        stop();
+
+        start(ClusterLevel.HIGHEST);
+        assertThat(List.of(call("HELLO"), call("INFO server"))).allMatch(reply -> reply.contains("7.4.7"));
+        assertThat(server.store().state().clusterLevel()).isEqualTo(ClusterLevel.REDIS);
+        assertThat(List.of("0.3.0-SNAPSHOT", "0.4.0", "0.30.0"))
+                .filteredOn(version -> RespServer.holdsBack(new ClusterStatus.Member(
+                        "b", null, "follower", true, false, true, 0, 0, 0, null, version, null)))
+                .containsExactly("0.3.0-SNAPSHOT");
     }
 
     @Test

@@ -3,6 +3,7 @@ package dev.varve.server.resp;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import java.util.List;
+import java.util.stream.Collectors;
 
 /** Commands on the bits of strings, and {@code LCS}. */
 final class RandomBits extends RandomFamily {
@@ -69,8 +70,17 @@ final class RandomBits extends RandomFamily {
         if (words.getFirst().equals("EXPIREAT")) {
             return words.getLast().equals("4000000000");
         }
+        if (!redis74 && words.getFirst().matches("BITCOUNT|BITPOS") && !hasValidRange(words)) {
+            return false; // Before 7.4, Redis looks at the key first.
+        }
         // Redis's check of a signed SET overflows for numbers near the lowest one, and saturates them upwards.
         return words.stream().noneMatch("SET"::equalsIgnoreCase)
                 || words.stream().noneMatch(word -> word.matches("-\\d{19}"));
+    }
+
+    private static boolean hasValidRange(List<String> words) {
+        String rest = words.stream().skip(2).map(word -> "|" + word).collect(Collectors.joining());
+        String form = words.getFirst().equals("BITCOUNT") ? "(nnu?)?" : "n(n(nu?)?)?";
+        return rest.matches(form.replace("n", "(\\|(0|-?[1-9]\\d{0,9}))").replace("u", "(\\|BIT|\\|BYTE)"));
     }
 }

@@ -74,7 +74,8 @@ abstract class RandomCollections extends RandomFamily {
     Reply comparable(List<String> command, Reply reply) {
         String name = command.getFirst();
         if (name.endsWith("SCAN")) {
-            Reply members = sorted(reply.elements().getLast(), name.equals("SSCAN") ? 1 : 2);
+            boolean onlyNames = name.equals("SSCAN") || command.stream().anyMatch("NOVALUES"::equalsIgnoreCase);
+            Reply members = sorted(reply.elements().getLast(), onlyNames ? 1 : 2);
             return new Reply(reply.text(), List.of(reply.elements().getFirst(), members));
         }
         return name.contains("RAND") ? shape(reply) : reply;

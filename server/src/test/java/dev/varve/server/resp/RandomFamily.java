@@ -16,9 +16,10 @@ abstract class RandomFamily {
      * What a round is about.
      *
      * @param large whether collections should outgrow the small form
-     * @param redis70 whether the other server is Redis 7.0, and not 7.2
+     * @param redis70 whether the other server is Redis 7.0, and not a later one
+     * @param redis74 whether it is Redis 7.4
      */
-    record Round(Random random, boolean large, boolean redis70) {}
+    record Round(Random random, boolean large, boolean redis70, boolean redis74) {}
 
     private static final List<String> ODD = List.of(
             "",
@@ -41,11 +42,13 @@ abstract class RandomFamily {
     final Random random;
     final boolean large;
     final boolean redis70;
+    final boolean redis74;
 
     RandomFamily(Round round) {
         random = round.random();
         large = round.large();
         redis70 = round.redis70();
+        redis74 = round.redis74();
     }
 
     /** Returns lines such as {@code "HGET k f|HLEN k"}. Each line is equally likely, and so is each form in a line. */

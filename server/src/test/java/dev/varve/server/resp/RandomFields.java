@@ -19,7 +19,8 @@ final class RandomFields extends RandomCollections {
                 "HSET k m i|HSETNX k m i|HINCRBY k m i|HDEL k m m|COPY k k REPLACE|" + refill("HSET", "m i"),
                 "HEXPIREAT k s FIELDS 2 m m|HPEXPIREAT k l c FIELDS 3 m m m|HEXPIREAT k s c FIELDS 1 m",
                 "HEXPIRE k 0 FIELDS 1 m|HPEXPIRE k 0 c FIELDS 2 m m|HPERSIST k FIELDS 2 m m|HTTL missing FIELDS n m",
-                "HEXPIRETIME k FIELDS 2 m m|HPEXPIRETIME k FIELDS 3 m m m|HLEN k|HGETALL k|HSCAN k 0 COUNT 100000");
+                "HEXPIRETIME k FIELDS 2 m m|HPEXPIRETIME k FIELDS 3 m m m|HLEN k|HGETALL k|HSCAN k 0 COUNT 100000",
+                "HSCAN k 0 NOVALUES COUNT 100000|HSCAN k 0 COUNT 100000 MATCH p NOVALUES");
     }
 
     @Override

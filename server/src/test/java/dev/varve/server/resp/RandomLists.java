@@ -32,6 +32,9 @@ final class RandomLists extends RandomCollections {
     /** Only from 7.2 on does Redis cut the index of {@code LSET} to 32 bits, and refuse the lowest rank. */
     @Override
     boolean isComparable(List<String> words) {
+        if (!redis74 && words.getFirst().equals("LREM") && words.contains(Long.toString(Long.MIN_VALUE))) {
+            return false; // Redis refuses this count since 7.4.
+        }
         return !redis70
                 || switch (words.getFirst()) {
                     case "LSET" -> words.stream().noneMatch(word -> word.matches("-?\\d{19}"));

@@ -29,6 +29,7 @@ final class RandomStreams extends RandomFamily {
             "XRANGE k a z|XRANGE k a z COUNT q|XREVRANGE k z a|XREVRANGE k z a COUNT q|XRANGE k a z COUNT",
             "XDEL k i|XDEL k i i i|XDEL k i x|XSETID k i|XSETID k n|XSETID k n ENTRIESADDED m MAXDELETEDID i",
             "XREAD STREAMS k i|XREAD COUNT q STREAMS k k i i|XREAD STREAMS k $|XREAD STREAMS k >|XREAD STREAMS k k i",
+            "XREAD STREAMS b +|XREAD STREAMS none +|XREADGROUP GROUP g c STREAMS k +",
             "XREAD NOACK STREAMS k 0|XREAD GROUP g c STREAMS k 0|XREAD BLOCK -1 STREAMS k 0|XREAD COUNT q STREAMS k 0",
             "XGROUP CREATE k g i|XGROUP CREATE k g $ MKSTREAM|XGROUP CREATE k g 0 MKSTREAM ENTRIESREAD q|XGROUP NO k",
             "XGROUP SETID k g i|XGROUP SETID k g $|XGROUP SETID k g a ENTRIESREAD q|XGROUP CREATECONSUMER k g c",
@@ -137,12 +138,20 @@ final class RandomStreams extends RandomFamily {
                 || (words.size() > 3 && words.subList(2, words.size()).contains("9223372036854775807"))) {
             return false;
         }
+        if (words.getFirst().startsWith("XREAD") && words.contains("+") && !isSamePlus(words)) {
+            return false;
+        }
         if (words.getFirst().equals("XREAD")
                 && words.contains("0")
                 && words.get(1).equalsIgnoreCase("BLOCK")) {
             return words.get(2).startsWith("-"); // It would wait.
         }
         return !redis70 || isSameIn70(words);
+    }
+
+    /** Redis has {@code +} since 7.4. Unlike Varve, it finds no entry if the newest one was deleted. */
+    private boolean isSamePlus(List<String> words) {
+        return redis74 && (words.getFirst().equals("XREADGROUP") || words.contains("blocks") || words.contains("none"));
     }
 
     /** Redis 7.2 added times and checks, creates consumers earlier, and reworded an error. */

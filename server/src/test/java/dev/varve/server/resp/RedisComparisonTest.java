@@ -31,8 +31,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Random commands get the same replies from Varve and from {@code redis-server} 7.2 or 7.0. Skipped if that program is
- * missing.
+ * Random commands get the same replies from Varve and from {@code redis-server} 7.4, 7.2 or 7.0. Skipped if that
+ * program is missing.
  *
  * <p>{@code -Dvarve.redis.commands} sets the number of commands on strings and keys, and
  * {@code -Dvarve.redis.family.commands} that for each other family; the long form has 1000000.

@@ -88,8 +88,8 @@ class RepliesTest {
 
     /** The same for mistakes of other servers that kept clients from working. */
     private static final String PITFALLS = """
-            HELLO 3 SETNAME me = %7 $6 server $5 redis $7 version $5 7.2.4 $5 proto :3... | CLIENT GETNAME = $2 me
-            HELLO 2 = *14 $6 server $5 redis $7 version $5 7.2.4 $5 proto :2...
+            HELLO 3 SETNAME me = %7 $6 server $5 redis $7 version $5 7.4.7 $5 proto :3... | CLIENT GETNAME = $2 me
+            HELLO 2 = *14 $6 server $5 redis $7 version $5 7.4.7 $5 proto :2...
             GET none = $-1 | KEYS none = *0 | CONFIG GET none = *0 | MGET none = *1 $-1
             HELLO 3 = %7... | GET none = _ | KEYS none = *0 | CONFIG GET none = %0 | MGET none = *1 _
             LPISH queue job = -ERR unknown command 'LPISH', with args beginning with: 'queue' 'job'

@@ -94,7 +94,7 @@ class RespListenerTest {
     @Test
     void theReplyToHelloHasAllFields() throws Exception {
         assertThat(client.call("HELLO", "3"))
-                .startsWith("%7 $6 server $5 redis $7 version $5 7.2.4 $5 proto :3 $2 id :")
+                .startsWith("%7 $6 server $5 redis $7 version $5 7.4.7 $5 proto :3 $2 id :")
                 .endsWith("$4 mode $10 standalone $4 role $6 master $7 modules *0");
         assertThat(client.call("GET", "none")).isEqualTo("_");
         assertThat(client.call("HELLO", "2")).startsWith("*14 ").contains("$5 proto :2");

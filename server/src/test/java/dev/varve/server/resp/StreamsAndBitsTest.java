@@ -91,6 +91,33 @@ class StreamsAndBitsTest {
     }
 
     @Test
+    void aPlusReadsTheNewestEntryThatIsLeft() throws IOException {
+        expect("""
+                XADD newest 1-0 a 1 => 1-0
+                XADD newest 2-0 b 2 => 2-0
+                XADD newest 3-0 c 3 => 3-0
+                XREAD COUNT 5 STREAMS none newest + + => *1 *2 newest *1 *2 3-0 *2 c 3
+                XDEL newest 3-0 => :1
+                XREAD BLOCK 0 STREAMS newest + => *1 *2 newest *1 *2 2-0 *2 b 2
+                XTRIM newest MAXLEN 0 => :2
+                XREAD BLOCK 1 STREAMS newest + => *-1
+                XGROUP CREATE newest g 0 => +OK
+                """);
+        assertThat(call("XREADGROUP GROUP g c STREAMS newest +")).startsWith("-ERR The + ID is meaningless");
+    }
+
+    @Test
+    void wrongRangesOfBitsAreRefusedWithoutAKeyToo() throws IOException {
+        expect("""
+                BITCOUNT none 0 -1 BIT => :0
+                BITCOUNT none 0 => -ERR syntax error
+                BITCOUNT none -1 -2 WORD => -ERR syntax error
+                BITPOS none 0 5 9 => :0
+                BITPOS none 0 5 x => -ERR value is not an integer or out of range
+                """);
+    }
+
+    @Test
     void automaticIdsComeFromTheClockAndAlwaysRise() throws IOException {
         String id = call("XADD clock * f v");
 

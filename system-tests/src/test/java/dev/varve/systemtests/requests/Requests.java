@@ -107,6 +107,7 @@ final class Requests {
             LOGIN sentinel help
             LOGIN cluster info
             LOGIN cluster myid
+            LOGIN cluster myshardid
             LOGIN cluster nodes
             LOGIN cluster slots
             LOGIN cluster shards
