@@ -83,8 +83,9 @@ final class ModelCluster {
             return replicaLimit * 3 / 4;
         }
 
+        /** Data may outgrow a disk here. The balancer sees such a disk as full, and so does this. */
         double fullness(long moreBytes) {
-            return (double) (usedBytes + incomingBytes + moreBytes) / diskBytes;
+            return (double) (Math.min(usedBytes, diskBytes) + incomingBytes + moreBytes) / diskBytes;
         }
 
         @Override
