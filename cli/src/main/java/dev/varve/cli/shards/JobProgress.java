@@ -6,7 +6,7 @@ import dev.varve.protocol.ShardJob;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Shows a job on standard error: a line for each step, and a bar while a replica is copied. */
+/** Shows a job on standard error: a line for each step, and on a terminal a bar while a replica is copied. */
 final class JobProgress implements AutoCloseable {
 
     /** The least time between two lines about one step. */
@@ -40,7 +40,7 @@ final class JobProgress implements AutoCloseable {
             line = now;
             saidNanos = nanos;
         }
-        if (bar == null && ShardText.copies(job)) {
+        if (bar == null && console.terminal() && ShardText.copies(job)) {
             bar = Progress.start(console, "  copy", job.totalBytes(), " MiB", 1 << 20);
             barTotalBytes = job.totalBytes();
         }

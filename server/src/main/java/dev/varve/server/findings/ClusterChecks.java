@@ -82,8 +82,11 @@ public final class ClusterChecks {
                     node,
                     node + " does not answer " + status.node() + trouble,
                     "Start " + node + ", or read its log and check the network to its --raft address. If it is gone"
-                            + " for good, run "
-                            + (status.sharded() ? "'varve cluster drain " + node + "', and then " : "")
+                            + " for good, "
+                            + (status.sharded()
+                                    ? "add a node unless you have a spare one, run 'varve cluster drain " + node
+                                            + "', and then "
+                                    : "run ")
                             + "'varve cluster remove " + node + "'."));
         }
         if (member.role().equals("failed")) {

@@ -146,9 +146,11 @@ final class ShardChecks {
             default -> trouble == null ? ", where it has failed." : ", where it has failed: " + Words.stopped(trouble);
         };
         String first = switch (state) {
-            case "silent" -> "Start " + node + "." + replacement(status);
+            case "silent" -> "Start " + node + "." + replacement(status, "its replicas once it has been silent");
             case "missing" -> node + " fetches the data again by itself.";
-            default -> "Read the log of " + node + ", check its disk with 'dmesg', and restart it.";
+            default ->
+                "Read the log of " + node + ", check its disk with 'dmesg', and restart it."
+                        + replacement(status, "a replica once it has been out of service");
         };
         return new Finding(
                 "shard-replica",
@@ -158,11 +160,11 @@ final class ShardChecks {
                 first + " " + moveAway(status, node, shards));
     }
 
-    private static String replacement(ShardStatus status) {
+    private static String replacement(ShardStatus status, String when) {
         ShardStatus.Balancer balancer = status.balancer();
         return balancer == null || balancer.paused()
                 ? ""
-                : " The balancer replaces its replicas once it has been silent for "
+                : " The balancer replaces " + when + " for "
                         + Words.length(Duration.ofSeconds(balancer.replaceAfterSeconds())) + ".";
     }
 

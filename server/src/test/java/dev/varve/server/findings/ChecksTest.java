@@ -297,7 +297,8 @@ class ChecksTest {
                 .singleElement()
                 .extracting(Finding::remedy)
                 .asString()
-                .endsWith("run 'varve cluster drain d', and then 'varve cluster remove d'.");
+                .endsWith(
+                        "unless you have a spare one, run 'varve cluster drain d', and then 'varve cluster remove d'.");
     }
 
     @Test

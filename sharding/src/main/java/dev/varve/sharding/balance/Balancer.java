@@ -331,10 +331,16 @@ public final class Balancer {
 
     /** Gives a shard a new replica that it needs, in the zone that has the fewest. Waits if those nodes are busy. */
     private void copy(Rule rule, Shard shard, @Nullable Host from) {
-        int costMax = rule == Rule.ZONES ? -1 : from != null && !shard.isUselessOn(from) ? 0 : Integer.MAX_VALUE;
+        boolean repairs = from == null || shard.isUselessOn(from);
+        int costMax = rule == Rule.ZONES ? -1 : repairs ? Integer.MAX_VALUE : 0;
         List<Host> targets = others(shard).stream()
                 .filter(to -> to.refusal(shard) == null && zoneCost(shard, from, to) <= costMax)
                 .toList();
+        if (targets.isEmpty() && repairs) { // The target of a cancelled move is better than none.
+            targets = others(shard).stream()
+                    .filter(to -> to.inability(shard) == null)
+                    .toList();
+        }
         int least =
                 targets.stream().mapToInt(to -> zoneCost(shard, from, to)).min().orElse(0);
         if (targets.isEmpty()) {

@@ -102,19 +102,26 @@ final class Host {
         return held + 1 < capacity.splitLimit();
     }
 
-    /** Returns why no rule may give it a replica of a shard in which it does not vote, or null. */
+    /** Returns why it should get no replica of a shard in which it does not vote, or null. */
     @Nullable
     String refusal(Shard shard) {
+        String inability = inability(shard);
+        return inability == null && shard.past().avoided().contains(name)
+                ? "was the target of a cancelled move"
+                : inability;
+    }
+
+    /** Returns why not even a repair may give it such a replica, or null. */
+    @Nullable
+    String inability(Shard shard) {
         if (!answers) {
             return "does not answer";
         } else if (draining) {
             return "is being drained";
         } else if (held >= capacity.replicaLimit()) {
             return "has as many replicas as its memory allows";
-        } else if (!staysBelow(FULL, shard.sizeBytes())) {
-            return "would be over 80 % full";
         }
-        return shard.past().avoided().contains(name) ? "was the target of a cancelled move" : null;
+        return staysBelow(FULL, shard.sizeBytes()) ? null : "would be over 80 % full";
     }
 
     /** Returns how many of some nodes share its zone, apart from one of them. */

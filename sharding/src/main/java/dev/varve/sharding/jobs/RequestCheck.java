@@ -302,7 +302,8 @@ final class RequestCheck {
         long others = picture.nodes().stream()
                 .filter(other -> !other.equals(node) && !catalogue.drained().contains(other))
                 .count();
-        if (!picture.nodes().contains(node) && !catalogue.drained().contains(node)) {
+        // A node with replicas is no member of the root if a leader has died while it changed the node's vote.
+        if (!picture.nodes().contains(node) && !catalogue.drained().contains(node) && catalogue.replicasOn(node) == 0) {
             throw invalid(
                     "'" + node + "' is not a node of the cluster",
                     "Choose one of " + String.join(", ", picture.nodes()));

@@ -8,6 +8,7 @@ import dev.varve.storage.KeyRange;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -110,6 +111,8 @@ public record ShardList(
         BalancerReport balancer = ofLeader == null ? BalancerReport.NONE : ofLeader.balancer();
         List<String> voters =
                 (leader != null ? leader : picture.replicas(Descriptor.ROOT).getFirst()).voters();
+        Set<String> nodes = new LinkedHashSet<>(picture.nodes());
+        catalogue.shards().forEach(shard -> nodes.addAll(catalogue.nodes(shard))); // The root may lack a silent one.
         return new ShardList(
                 catalogue.replicas(),
                 catalogue.listed().stream()
@@ -118,7 +121,7 @@ public record ShardList(
                         .toList(),
                 catalogue.keptPrefixes(),
                 catalogue.jobs().stream().map(job -> progress(job, picture)).toList(),
-                picture.nodes().stream()
+                nodes.stream()
                         .map(node -> node(node, Picture.memberOn(node, voters) != null, catalogue, picture, balancer))
                         .toList(),
                 catalogue.balancing(),

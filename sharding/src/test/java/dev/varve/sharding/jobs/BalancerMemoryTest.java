@@ -132,6 +132,31 @@ class BalancerMemoryTest {
     }
 
     @Test
+    void aRepairTakesTheTargetOfACancelledMoveIfThereIsNoOther() {
+        scene.silent.add("c");
+        scene.request(new Wish.Drain("d", true));
+        assertThat(plan().steps()).noneMatch(step -> step instanceof Plan.Move);
+        Plan.Move move = new Plan.Move(Rule.REPLACE, 1, "c", "e");
+        assertThat(after(10).steps()).contains(move);
+
+        scene.write(begin(move, new Wish.Move(1, "c", "e")).cancelled(scene.nowMicros, "why"));
+        assertThat(plan().steps()).contains(move);
+    }
+
+    @Test
+    void aNodeWithReplicasCanBeDrainedAlthoughTheRootLacksIt() {
+        scene.silent.add("c");
+        scene.group(Scene.ROOT, List.of("a:1", "b:1", "d:1", "e:1"));
+        scene.outsiders.add("c");
+        assertThat(ShardList.of(scene.catalogue, scene.picture()).nodes())
+                .map(ShardList.Node::name)
+                .contains("c");
+
+        scene.request(new Wish.Drain("c", true));
+        assertThat(plan().steps()).contains(new Plan.Move(Rule.DRAIN, 1, "c", "d"));
+    }
+
+    @Test
     void whatAnOperatorHasDoneRestsAlsoUnderTheNextLeader() {
         scene.request(new Wish.SplitAt(bytes("m")));
         Descriptor parent = FIRST.split(bytes("m"), 2, THREE);

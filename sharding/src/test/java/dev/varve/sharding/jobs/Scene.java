@@ -33,6 +33,10 @@ final class Scene {
     final Map<String, String> zones = new HashMap<>();
     final Map<Integer, Long> ownBytes = new HashMap<>();
     final Set<String> silent = new HashSet<>();
+
+    /** The nodes that are no members of the root. */
+    final Set<String> outsiders = new HashSet<>();
+
     private final Map<String, Map<Integer, Fake>> replicas = new HashMap<>();
 
     /** A replica whose report a test can change. */
@@ -135,7 +139,8 @@ final class Scene {
                 reports.put(node, NodeReport.decode(node, report.encode()));
             }
         }
-        return new Picture(NODES, reports, nowMicros);
+        return new Picture(
+                NODES.stream().filter(node -> !outsiders.contains(node)).toList(), reports, nowMicros);
     }
 
     private static ReplicaReport report(int shard, Fake fake) {
