@@ -40,7 +40,7 @@ public record Backup(
     /**
      * What makes the backup of a root one of its whole cluster.
      *
-     * @param revision the highest revision in any of the backups. The log of each group is stored until it is settled
+     * @param revision none of the backups has a higher one. The log of each group is stored until it is settled
      * @param shards the backup of each shard
      * @param fileCount the number of their files
      * @param sizeBytes the size of these in the stores

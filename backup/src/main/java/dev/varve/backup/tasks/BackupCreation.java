@@ -8,6 +8,7 @@ import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.Description;
 import dev.varve.backup.format.ShardFolder;
 import dev.varve.backup.format.Times;
+import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.source.BackupSource;
@@ -33,12 +34,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Makes one backup: takes a hold, copies the files that the repository lacks, and writes the description. An
  * interrupted backup leaves its files, so that the next one continues. With shards it does that for all groups, and
- * stores their logs up to a common revision. Not thread-safe.
+ * stores their logs up to a common revision.
+ *
+ * <p>If holds end early, a further <em>pass</em> takes new holds of these groups and of the root. The other shards keep
+ * their copies, and their logs bring them to the new common revision. Not thread-safe.
  */
 public final class BackupCreation {
-
-    /** How many holds in a row may end without progress. It is less than the four that a node grants. */
-    private static final int HOLDS_MAX = 3;
 
     private static final int ACCEPT_ATTEMPTS = 4;
 
@@ -51,7 +52,7 @@ public final class BackupCreation {
      */
     public record Result(OpenRepository repository, Backup backup, int copiedFiles, long copiedBytes) {}
 
-    /** Receives the checkpoints that are about to be copied by their groups, once the repository exists. */
+    /** Receives the checkpoints of all groups before each pass, once the repository exists. */
     @FunctionalInterface
     interface HoldListener {
         void held(Map<Integer, Backup> backups) throws IOException;
@@ -67,17 +68,24 @@ public final class BackupCreation {
     private final Set<String> repaired = new HashSet<>();
 
     private final Map<Integer, HoldChoice> choices = new HashMap<>();
+    private final Headway headway = new Headway();
 
-    /** The group whose files were requested last. */
-    private int copying;
+    /** The shards that need no further hold. */
+    private final Map<Integer, ClusterHold.Part> copied = new HashMap<>();
 
-    /** True if the last holds have failed because of the logs. */
-    private boolean logWasGone;
+    /** The groups that the last pass has left to the next one. */
+    private final NavigableMap<Integer, Headway.Setback> setbacks = new TreeMap<>();
+
+    /** Taken by the first pass, and kept to the end: a prune would delete what earlier passes have stored. */
+    private @Nullable RepositoryLock lock;
+
+    /** Null without shards, and before the first pass. */
+    private @Nullable BackupLogs logs;
 
     private int copiedFiles;
     private long copiedBytes;
 
-    /** The bytes of the current hold that the repository still lacks. */
+    /** The bytes of the current holds that the repository still lacks. */
     private long lackingBytes;
 
     private BackupCreation(
@@ -125,53 +133,55 @@ public final class BackupCreation {
             nodes.expectShards();
             var _ = nodes.discover();
         }
-        HoldChoice choice = new HoldChoice(nodes, 0, newest, context);
-        choices.put(0, choice);
+        HoldChoice first = new HoldChoice(nodes, 0, newest, context);
+        choices.put(0, first);
         try (Downloads downloads = new Downloads(context, workDirectory)) {
-            long leastLackingBytes = Long.MAX_VALUE;
-            for (int fruitless = 1; ; fruitless++) {
-                Hold hold = choice.take();
-                ClusterHold holds = new ClusterHold(new ClusterHold.Part(0, hold, choice.address()), context);
-                int copiedBefore = copiedFiles;
-                copying = 0;
-                try {
-                    check(lineage, newest, holds.part(0).describe().backup());
+            while (true) {
+                ClusterHold.Part root = logs == null ? hold(0, first) : take(0, newest);
+                try (ClusterHold holds = new ClusterHold(root, copied, context)) {
+                    check(lineage, newest, root.describe().backup());
                     OpenRepository found = existing;
-                    holds.takeShards(shard -> take(shard, partOf(found, newest, shard)));
+                    holds.takeShards(setbacks.keySet(), shard -> take(shard, partOf(found, newest, shard)));
                     existing = existing == null ? destination.findOrCreate(context) : existing;
-                    return copy(existing, holds, newest, downloads);
-                } catch (UnavailableException e) {
-                    Objects.requireNonNull(choices.get(copying)).giveUp(e);
-                } catch (HoldEndedException e) {
-                    // Copied files are no progress if the store replaces them before the next hold.
-                    boolean copied = copiedFiles > copiedBefore;
-                    if (copied && lackingBytes < leastLackingBytes) {
-                        leastLackingBytes = lackingBytes;
-                        fruitless = 0;
+                    Backup backup = pass(existing, holds, newest, downloads);
+                    if (backup != null) {
+                        return new Result(existing, backup, copiedFiles, copiedBytes);
                     }
-                    if (fruitless >= HOLDS_MAX) {
-                        throw new HoldEndedException(TaskContext.sentence(e) + " That happened to " + HOLDS_MAX
-                                + " holds in a row. " + remedy(holds, copied));
-                    }
-                    context.progress().note(TaskContext.sentence(e) + " The backup continues with a new hold.");
                 } finally {
                     context.progress().end();
-                    holds.close();
                 }
+                prepareNextPass();
+            }
+        } finally {
+            if (lock != null) {
+                lock.close();
             }
         }
     }
 
-    private String remedy(ClusterHold holds, boolean copied) {
-        if (logWasGone) {
-            return "Raise --log-retention-bytes on the nodes, or repeat the backup when clients write less.";
+    /** Throws if a further pass is of no use. */
+    private void prepareNextPass() throws IOException {
+        copied.keySet().removeAll(setbacks.keySet());
+        headway.passEnded(setbacks, lackingBytes);
+        for (Map.Entry<Integer, Headway.Setback> each : setbacks.entrySet()) {
+            int shard = each.getKey();
+            if (each.getValue().failure() instanceof UnavailableException failure) {
+                giveUpNode(shard, failure);
+            } else {
+                context.progress().note(each.getValue().sentence(shard) + " The backup continues with a new hold.");
+            }
         }
-        return holds.part(copying).address()
-                + (copied
-                        ? " replaces its files faster than they are copied. Free some space on its disk, or raise"
-                                + " --bytes-per-second."
-                        : " may reach several nodes, as a load balancer does. Name each node in --url. A hold that is"
-                                + " left ends after five minutes.");
+    }
+
+    private void giveUpNode(int shard, UnavailableException failure) throws UnavailableException {
+        try {
+            Objects.requireNonNull(choices.get(shard)).giveUp(failure);
+        } catch (UnavailableException e) {
+            if (logs == null) {
+                throw e;
+            }
+            choices.remove(shard); // A node that had no replica may have one now.
+        }
     }
 
     private void check(Lineage lineage, @Nullable Backup newest, Backup next) throws IOException {
@@ -185,22 +195,30 @@ public final class BackupCreation {
         }
     }
 
-    /** Takes the hold of a shard. One that has just been split off may need a moment. */
+    private static ClusterHold.Part hold(int shard, HoldChoice choice) throws IOException {
+        Hold hold = choice.take();
+        return new ClusterHold.Part(shard, hold, choice.address());
+    }
+
+    /** Takes the hold of a group of a cluster with shards. One that has just been split off may need a moment. */
     private ClusterHold.Part take(int shard, @Nullable Backup newest) throws IOException {
-        Duration since = context.elapsed();
         nodes.expectShards();
-        while (true) {
-            HoldChoice choice = choices.get(shard);
-            if (choice == null) {
-                var _ = nodes.discover();
-                choice = new HoldChoice(nodes, shard, newest, context);
-                choices.put(shard, choice);
+        HoldChoice earlier = choices.get(shard);
+        try {
+            if (earlier != null) {
+                return hold(shard, earlier);
             }
+        } catch (UnavailableException e) {
+            Pause.checkInterrupt(); // Otherwise all nodes are asked again, since the replicas may have moved.
+        }
+        Duration since = context.elapsed();
+        while (true) {
+            var _ = nodes.discover();
+            HoldChoice choice = new HoldChoice(nodes, shard, newest, context);
+            choices.put(shard, choice);
             try {
-                Hold hold = choice.take();
-                return new ClusterHold.Part(shard, hold, choice.address());
+                return hold(shard, choice);
             } catch (UnavailableException e) {
-                choices.remove(shard);
                 if (context.hasPassed(Downloads.PATIENCE, since)) {
                     throw new IOException(
                             TaskContext.sentence(e) + " No backup was made. 'varve shards list' shows its replicas.",
@@ -228,77 +246,87 @@ public final class BackupCreation {
     /** The files of a group that the repository lacks, and the objects of that group that are known to be damaged. */
     private record Lacking(List<BackupFile> files, Set<String> damaged) {}
 
-    /** @param newest the backup that was the newest one when this one began */
-    private Result copy(OpenRepository repository, ClusterHold holds, @Nullable Backup newest, Downloads downloads)
+    /**
+     * Copies the files of the holds. Returns the finished backup, or null if there are {@link #setbacks}.
+     *
+     * @param newest the backup that was the newest one when this one began
+     */
+    private @Nullable Backup pass(
+            OpenRepository repository, ClusterHold holds, @Nullable Backup newest, Downloads downloads)
             throws IOException {
         NavigableMap<Integer, Description> descriptions = holds.describe();
         Map<Integer, Backup> backups = new TreeMap<>();
         descriptions.forEach((shard, description) -> backups.put(shard, description.backup()));
         Backup backup = descriptions.firstEntry().getValue().backup();
         onHold.held(backups);
-        try (RepositoryLock lock = RepositoryLock.forBackup(repository.objects(), context)) {
-            if (backups.size() > 1) {
-                storeLogs(repository, backups, backup.clusterMicros());
-            }
-            Map<Integer, Lacking> lacking = new TreeMap<>();
-            for (Map.Entry<Integer, Description> each : descriptions.entrySet()) {
-                int shard = each.getKey();
-                OpenRepository group = repository.shard(shard);
-                Set<String> damaged = DamageRecord.read(group.objects());
-                damaged.removeAll(ShardFolder.objects(shard, repaired));
-                lacking.put(
-                        shard,
-                        new Lacking(
-                                missing(group, each.getValue(), partOf(repository, newest, shard), damaged), damaged));
-            }
-            lackingBytes = lacking.values().stream()
-                    .flatMap(each -> each.files().stream())
-                    .mapToLong(BackupFile::sizeBytes)
-                    .sum();
-            context.progress().begin("Copying", lackingBytes, ProgressListener.Unit.BYTES);
-            for (Map.Entry<Integer, Lacking> each : lacking.entrySet()) {
-                copying = each.getKey();
-                copy(repository.shard(copying), holds.part(copying), each.getValue(), downloads, lock);
-                if (backups.size() > 1) {
-                    holds.release(copying);
-                }
-            }
-            // The description of the root comes last, and completes the backup.
-            for (Map.Entry<Integer, Description> each :
-                    descriptions.descendingMap().entrySet()) {
-                describe(repository.shard(each.getKey()), each.getValue(), lock);
-            }
-            repository.requireExists();
+        RepositoryLock locked = lock == null ? RepositoryLock.forBackup(repository.objects(), context) : lock;
+        lock = locked;
+        locked.keep();
+        headway.passBegins(holds.taken(), setbacks);
+        setbacks.clear();
+        if (backups.size() > 1) {
+            logs = logs == null ? new BackupLogs(repository, destination, nodes, context) : logs;
+            Map<Integer, Backup> taken = new TreeMap<>(backups);
+            taken.keySet().removeAll(copied.keySet());
+            logs.store(taken, backup.clusterMicros());
+            addLostLogs();
         }
-        return new Result(repository, backup, copiedFiles, copiedBytes);
+        Map<Integer, Lacking> lacking = new TreeMap<>();
+        for (ClusterHold.Part part : holds.taken()) {
+            int shard = part.shard();
+            OpenRepository group = repository.shard(shard);
+            Set<String> damaged = DamageRecord.read(group.objects());
+            damaged.removeAll(ShardFolder.objects(shard, repaired));
+            lacking.put(
+                    shard,
+                    new Lacking(missing(group, part.hold(), partOf(repository, newest, shard), damaged), damaged));
+        }
+        lackingBytes = lacking.values().stream()
+                .flatMap(each -> each.files().stream())
+                .mapToLong(BackupFile::sizeBytes)
+                .sum();
+        context.progress().begin("Copying", lackingBytes, ProgressListener.Unit.BYTES);
+        for (Map.Entry<Integer, Lacking> each : lacking.entrySet()) {
+            int shard = each.getKey();
+            if (!setbacks.containsKey(shard)) {
+                copy(repository.shard(shard), holds.part(shard), each.getValue(), downloads, locked);
+            }
+            if (logs != null) {
+                holds.release(shard);
+            }
+        }
+        if (!setbacks.isEmpty()) {
+            addLostLogs();
+            return null;
+        }
+        // The description of the root comes last, and completes the backup.
+        for (Map.Entry<Integer, Description> each : descriptions.descendingMap().entrySet()) {
+            describe(repository.shard(each.getKey()), each.getValue(), locked);
+        }
+        repository.requireExists();
+        return backup;
     }
 
-    /**
-     * The checkpoints of the groups are of different moments. So the backup also needs each log up to a common one.
-     *
-     * @param revision no checkpoint is later
-     */
-    private void storeLogs(OpenRepository repository, Map<Integer, Backup> backups, long revision) throws IOException {
-        context.progress().begin("Storing the logs of the shards", -1, ProgressListener.Unit.ITEMS);
-        ClusterArchiver logs = new ClusterArchiver(
-                repository,
-                destination,
-                nodes,
-                new TaskContext(context.environment(), context.pause(), ProgressListener.NONE));
-        logs.begin(backups, false);
-        logWasGone = !logs.settle(revision);
-        if (logWasGone) {
-            copying = 0;
-            throw new HoldEndedException("No replica has the entries that follow the files of a shard.");
+    /** Without its log, a checkpoint cannot reach a later revision. */
+    private void addLostLogs() {
+        if (logs != null) {
+            logs.lost().forEach(shard -> setbacks.putIfAbsent(shard, Headway.Setback.ofLog()));
         }
-        context.progress().end();
     }
 
+    /** Copies the files of one group, or records why that must wait for the next pass. */
     private void copy(
-            OpenRepository group, ClusterHold.Part part, Lacking lacking, Downloads downloads, RepositoryLock lock)
+            OpenRepository group, ClusterHold.Part part, Lacking lacking, Downloads downloads, RepositoryLock locked)
             throws IOException {
+        int before = copiedFiles;
         for (BackupFile file : lacking.files()) {
-            downloads.fetch(part.hold(), file, part.address(), lock);
+            followLogs();
+            try {
+                downloads.fetch(part.hold(), file, part.address(), locked);
+            } catch (HoldEndedException | UnavailableException e) {
+                setbacks.put(part.shard(), new Headway.Setback(e, part.address(), copiedFiles > before));
+                return;
+            }
             group.write(file.object(), out -> downloads.writeTo(file, out));
             copiedFiles++;
             copiedBytes += file.sizeBytes();
@@ -306,6 +334,17 @@ public final class BackupCreation {
             if (lacking.damaged().contains(file.object())) {
                 noteRepair(group, file.object());
             }
+        }
+        headway.copied(part.shard());
+        if (part.shard() != 0) {
+            copied.put(part.shard(), part);
+        }
+    }
+
+    /** A backup whose holds all last needs no further entries, so the logs are followed only after a setback. */
+    private void followLogs() throws IOException {
+        if (logs != null && (!setbacks.isEmpty() || headway.hadSetback())) {
+            logs.follow();
         }
     }
 
@@ -357,12 +396,11 @@ public final class BackupCreation {
      * if a backup that still exists needs it, or if it can be opened.
      */
     private static List<BackupFile> missing(
-            OpenRepository repository, Description description, @Nullable Backup newest, Set<String> damaged)
-            throws IOException {
+            OpenRepository repository, Hold hold, @Nullable Backup newest, Set<String> damaged) throws IOException {
         Set<BackupFile> listed = repository.files().keySet();
         Set<BackupFile> needed = newest == null ? Set.of() : filesOf(repository, newest);
         List<BackupFile> missing = new ArrayList<>();
-        for (BackupFile file : description.files()) {
+        for (BackupFile file : hold.files()) {
             if (!listed.contains(file)
                     || damaged.contains(file.object())
                     || !(needed.contains(file) || canOpen(repository, file))) {

@@ -41,7 +41,6 @@ final class ClusterArchiver {
     private final Destination destination;
     private final Nodes nodes;
     private final TaskContext context;
-    private final LogArchiver root;
     private final NavigableMap<Integer, LogArchiver> groups = new ConcurrentSkipListMap<>();
 
     /** The timelines that this archiver has begun at splits. */
@@ -64,7 +63,7 @@ final class ClusterArchiver {
         this.destination = destination;
         this.nodes = nodes;
         this.context = context;
-        this.root = add(0);
+        var _ = add(0);
     }
 
     /** Returns an archiver that continues the newest timeline of each group. */
@@ -74,7 +73,7 @@ final class ClusterArchiver {
         Backup newest = Lineage.read(repository).newestBackup(repository);
         if (newest != null) {
             List<Integer> shards = repository.shards();
-            archiver.root.continueAfter(newest, !shards.isEmpty());
+            archiver.root().continueAfter(newest, !shards.isEmpty());
             for (int shard : shards) {
                 OpenRepository objects = repository.shard(shard);
                 Backup own = Lineage.read(objects).newestBackup(objects, OptionalLong.of(newest.incarnation()));
@@ -121,7 +120,7 @@ final class ClusterArchiver {
      */
     synchronized void begin(Map<Integer, Backup> backups, boolean whole) {
         long incarnation = Objects.requireNonNull(backups.get(0)).incarnation();
-        boolean continues = whole && Objects.equals(root.incarnation(), incarnation);
+        boolean continues = whole && Objects.equals(root().incarnation(), incarnation);
         for (LogArchiver group : List.copyOf(groups.tailMap(1).values())) {
             int shard = group.shard();
             // A recovery can lose a split, and a restore all later ones.
@@ -140,8 +139,21 @@ final class ClusterArchiver {
         });
     }
 
+    /** Leaves the timeline of a group, and begins one at a backup. No step may run meanwhile. */
+    void restart(int shard, Backup backup) {
+        add(shard).begin(backup);
+    }
+
     LogArchiver root() {
-        return root;
+        return Objects.requireNonNull(groups.get(0));
+    }
+
+    /** Returns the groups that have no timeline. */
+    List<Integer> ended() {
+        return groups.values().stream()
+                .filter(group -> group.position() == null)
+                .map(LogArchiver::shard)
+                .toList();
     }
 
     /** Returns the end of each group's timeline; nothing if one of them has none. */

@@ -20,8 +20,9 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The holds of all groups, which one backup takes at once. Each hold names the shards that were split off before it, so
- * none is missed. A thread keeps those that wait for their turn from ending.
+ * The holds of one pass of a backup, which it takes at once: of the root, and of each shard that no earlier pass has
+ * copied. Each hold names the shards that were split off before it, so none is missed. A thread keeps the holds that
+ * wait for their turn from ending.
  */
 final class ClusterHold implements AutoCloseable {
 
@@ -42,13 +43,23 @@ final class ClusterHold implements AutoCloseable {
 
     private final TaskContext context;
     private final NavigableMap<Integer, Part> parts = new TreeMap<>();
+
+    /** The shards that earlier passes have copied. Their holds are released. */
+    private final Map<Integer, Part> copied;
+
     private final Set<Part> open = ConcurrentHashMap.newKeySet();
     private final OwnedThread renewer = new OwnedThread("varve-backup-holds", this::renewUntilClosed);
     private boolean renews;
 
-    /** Takes over the hold of the root. */
-    ClusterHold(Part root, TaskContext context) {
+    /**
+     * Takes over the hold of the root.
+     *
+     * @param copied the shards that need no new hold
+     */
+    ClusterHold(Part root, Map<Integer, Part> copied, TaskContext context) {
         this.context = context;
+        this.copied = Map.copyOf(copied);
+        parts.putAll(copied);
         add(root);
     }
 
@@ -57,31 +68,51 @@ final class ClusterHold implements AutoCloseable {
         open.add(part);
     }
 
-    /** Takes the holds of all shards, if there are any. */
-    void takeShards(Taker taker) throws IOException {
+    /**
+     * Takes the holds of the shards that are not copied, if the cluster has any.
+     *
+     * @param known shards that the root's node may not know yet
+     */
+    void takeShards(Set<Integer> known, Taker taker) throws IOException {
         Part root = part(0);
-        NavigableSet<Integer> lacking = new TreeSet<>(root.hold().shards());
-        if (lacking.isEmpty()) {
-            if (root.hold().state().isSharded()) {
-                throw new BackupException(
-                        "The store of " + root.address()
-                                + " belongs to a cluster with shards, and has only a part of the keys. Back up the cluster with --url.");
-            }
-            return;
+        if (root.hold().shards().isEmpty() && root.hold().state().isSharded()) {
+            throw new BackupException(
+                    "The store of " + root.address()
+                            + " belongs to a cluster with shards, and has only a part of the keys. Back up the cluster with --url.");
         }
-        renewer.start();
-        renews = true;
-        long incarnation = root.hold().state().identity().incarnation();
+        for (Part part : copied.values()) {
+            requireSameCluster(part);
+        }
+        NavigableSet<Integer> lacking = new TreeSet<>(root.hold().shards());
+        lacking.addAll(known);
+        lacking.removeAll(parts.keySet());
+        if (!lacking.isEmpty()) {
+            renewer.start();
+            renews = true;
+        }
         while (!lacking.isEmpty()) {
             Part part = taker.take(lacking.first());
             add(part);
-            if (part.hold().state().identity().incarnation() != incarnation) {
-                throw new BackupException(
-                        part.address() + " and " + root.address() + " belong to different clusters. Check --url.");
-            }
+            requireSameCluster(part);
             lacking.addAll(part.hold().shards());
             lacking.removeAll(parts.keySet());
         }
+    }
+
+    private void requireSameCluster(Part part) throws BackupException {
+        Part root = part(0);
+        if (part.hold().state().identity().incarnation()
+                != root.hold().state().identity().incarnation()) {
+            throw new BackupException(
+                    part.address() + " and " + root.address() + " belong to different clusters. Check --url.");
+        }
+    }
+
+    /** The holds of this pass, by ascending ids. */
+    List<Part> taken() {
+        return parts.values().stream()
+                .filter(part -> !copied.containsKey(part.shard()))
+                .toList();
     }
 
     Part part(int shard) {
@@ -98,15 +129,16 @@ final class ClusterHold implements AutoCloseable {
                     .forEach((shard, each) -> names.put(shard, each.backup().name()));
             List<Backup> shards =
                     all.tailMap(1).values().stream().map(Description::backup).toList();
+            Hold root = part(0).hold();
+            // A shard of an earlier pass has its latest writes only in its log.
+            long least = copied.isEmpty() ? 0 : root.clusterMicros();
             Backup.Cut cut = new Backup.Cut(
                     all.values().stream()
                             .mapToLong(each -> each.backup().revision())
-                            .max()
-                            .orElseThrow(),
+                            .reduce(least, Math::max),
                     names,
                     shards.stream().mapToInt(Backup::fileCount).sum(),
                     shards.stream().mapToLong(Backup::sizeBytes).sum());
-            Hold root = part(0).hold();
             long later = Math.max(0, cut.revision() - root.clusterMicros());
             all.put(
                     0,
@@ -140,7 +172,7 @@ final class ClusterHold implements AutoCloseable {
         }
     }
 
-    /** Releases the hold of a group whose files are copied. */
+    /** Releases the hold of a group whose turn is over. */
     void release(int shard) {
         Part part = part(shard);
         if (open.remove(part)) {

@@ -66,6 +66,9 @@ final class ShardedSimulation implements AutoCloseable {
     /** The revisions that were reported as safe, each with a time at which it was the newest state. */
     private final NavigableMap<Long, Instant> safe = new TreeMap<>();
 
+    /** True if shards also move and split while a backup copies, so that many holds end. */
+    private final boolean restless;
+
     private Bucket.Fault fault = Bucket.Fault.AWAY;
     private int faultUntil;
     private int step;
@@ -74,6 +77,7 @@ final class ShardedSimulation implements AutoCloseable {
 
     ShardedSimulation(long seed) throws IOException {
         random = Seeds.random(seed);
+        restless = random.nextBoolean();
         bucket = new Bucket(clock, random, true);
         bucket.strikes = each -> each == fault && step < faultUntil && random.nextInt(3) == 0;
         repository = new WatchedRepository(bucket, clock);
@@ -94,6 +98,9 @@ final class ShardedSimulation implements AutoCloseable {
                 } else {
                     if (actor == null || actor.ended || random.nextInt(8) == 0) {
                         actor = any(commands.running());
+                    }
+                    if (restless && actor.call.matches("put .*files/.*") && random.nextBoolean()) {
+                        rebalance();
                     }
                     step(actor);
                 }
@@ -182,6 +189,17 @@ final class ShardedSimulation implements AutoCloseable {
         } else if (commands.running().size() < 4) {
             start();
         }
+    }
+
+    private void rebalance() throws IOException {
+        Stream.ofNullable(cluster.begin(changes())).forEach(unfinished::add);
+        advanceWrites();
+        if (random.nextInt(3) == 0) {
+            split();
+        }
+        trace.add("move");
+        cluster.move(any(cluster.groups()));
+        pass(Duration.ofSeconds(random.nextInt(15)));
     }
 
     private void advanceWrites() throws IOException {

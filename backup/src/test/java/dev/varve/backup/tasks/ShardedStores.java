@@ -54,6 +54,7 @@ import java.util.Collections;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -97,6 +98,9 @@ public final class ShardedStores implements AutoCloseable {
     /** The holds that are not released. */
     int openHolds;
 
+    /** How many of its last entries each log gives. */
+    long retainedEntries = Long.MAX_VALUE;
+
     private final class Group {
         final SimulatedEnvironment disk;
         final Store store;
@@ -104,6 +108,10 @@ public final class ShardedStores implements AutoCloseable {
         Descriptor descriptor;
         int leader;
         long term = 1;
+
+        /** How often the replica has moved. Each replica has its own files. */
+        int moves;
+
         boolean logIsGone;
 
         /** The node that has the entries which the leader lacks; -1 if there is none. */
@@ -260,7 +268,14 @@ public final class ShardedStores implements AutoCloseable {
 
     /** Moves a shard, or the leadership of the root, to a node. */
     public void move(int shard, int member) {
-        group(shard).leader = member;
+        Group group = group(shard);
+        group.moves += shard == 0 || group.leader == member ? 0 : 1;
+        group.leader = member;
+    }
+
+    /** Moves a shard to the next node. */
+    void move(int shard) {
+        move(shard, (group(shard).leader + 1) % members.size());
     }
 
     /** Lets the next request for new entries of a group fail. */
@@ -506,16 +521,19 @@ public final class ShardedStores implements AutoCloseable {
             group.store.state().awaitMerged();
             try (Hold hold = new StoreSource(group.store).hold()) {
                 checkpoints.put(List.of(shard, EntryMark.of(hold.state().madeCheckpoint())), keys);
-                Map<BackupFile, byte[]> contents = new HashMap<>();
+                Map<BackupFile, byte[]> contents = new LinkedHashMap<>();
                 for (BackupFile file : hold.files()) {
-                    contents.put(file, hold.read(file, 0).readAllBytes());
+                    contents.put(
+                            new BackupFile(file.name(), file.sizeBytes(), file.modifiedMicros() + group.moves),
+                            hold.read(file, 0).readAllBytes());
                 }
                 openHolds++;
-                List<Integer> children = group.descriptor.children().stream()
-                        .map(Descriptor.Child::id)
-                        .toList();
-                return new Copy(
-                        this, shard, hold.state(), hold.files(), Times.micros(clock.instant()), children, contents);
+                List<Integer> known = shard == 0
+                        ? List.copyOf(groups.tailMap(1).keySet())
+                        : group.descriptor.children().stream()
+                                .map(Descriptor.Child::id)
+                                .toList();
+                return new Copy(this, shard, group.moves, hold.state(), Times.micros(clock.instant()), known, contents);
             }
         }
 
@@ -534,6 +552,9 @@ public final class ShardedStores implements AutoCloseable {
             Log log = group.store.state().log();
             if (group.logIsGone && afterIndex < (group.follower < 0 ? log.lastIndex() : group.goneIndex)) {
                 group.logIsGone = group.follower >= 0;
+                throw new LogGoneException("The entries are gone.");
+            }
+            if (log.lastIndex() - afterIndex > retainedEntries) {
                 throw new LogGoneException("The entries are gone.");
             }
             return answer(log, afterIndex, now, now);
@@ -579,12 +600,17 @@ public final class ShardedStores implements AutoCloseable {
     private record Copy(
             Member member,
             int shard,
+            int moves,
             ManifestState state,
-            List<BackupFile> files,
             long wallMicros,
             List<Integer> shards,
             Map<BackupFile, byte[]> contents)
             implements Hold {
+
+        @Override
+        public List<BackupFile> files() {
+            return List.copyOf(contents.keySet());
+        }
 
         @Override
         public long clusterMicros() {
@@ -594,7 +620,9 @@ public final class ShardedStores implements AutoCloseable {
         @Override
         public InputStream read(BackupFile file, long offset) throws IOException {
             try {
-                var _ = member.reach(shard, false);
+                if (member.reach(shard, false).moves != moves) {
+                    throw new HoldEndedException("The replica has moved, and has come back.");
+                }
             } catch (UnavailableException e) {
                 throw member.down ? e : new HoldEndedException("The replica has moved.");
             }
