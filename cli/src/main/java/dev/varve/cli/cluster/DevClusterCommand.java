@@ -93,7 +93,7 @@ public final class DevClusterCommand implements Callable<Integer> {
             names = "--shards",
             paramLabel = "N",
             description = "Divide the keys into 1 to 12 shards by their first letter. Each shard lies on"
-                    + " three nodes. The data keep their shards for good, and cannot be backed up.")
+                    + " three nodes. The data keep their shards for good.")
     private @Nullable Integer shards;
 
     public DevClusterCommand(Console console) {
