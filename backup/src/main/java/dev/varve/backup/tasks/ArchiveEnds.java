@@ -15,7 +15,7 @@ import java.util.stream.Collectors;
  *
  * @param positions by the ids of the groups; empty if a group had no timeline
  */
-record ArchiveEnds(Map<Integer, LogArchiver.Position> positions) {
+record ArchiveEnds(Map<Integer, TimelineEnd> positions) {
 
     Map<Integer, BackupName> timelines() {
         return positions.entrySet().stream()
@@ -25,7 +25,7 @@ record ArchiveEnds(Map<Integer, LogArchiver.Position> positions) {
 
     /** True if further pieces make a period longer. */
     boolean extend(Moments moments) {
-        LogArchiver.Position root = positions.get(0);
+        TimelineEnd root = positions.get(0);
         return root != null
                 && switch (moments) {
                     case Period period -> reaches(period, root);
@@ -39,10 +39,10 @@ record ArchiveEnds(Map<Integer, LogArchiver.Position> positions) {
     }
 
     private boolean extend(Track track) {
-        LogArchiver.Position position = positions.get(track.shard());
+        TimelineEnd position = positions.get(track.shard());
         Track parent = track.parent();
         if (position == null) { // The archiver of the parent has yet to meet the split.
-            LogArchiver.Position ofParent = parent == null ? null : positions.get(parent.shard());
+            TimelineEnd ofParent = parent == null ? null : positions.get(parent.shard());
             return parent != null && (ofParent == null || precedes(ofParent, track.first()));
         }
         return precedes(position, track.first())
@@ -51,12 +51,12 @@ record ArchiveEnds(Map<Integer, LogArchiver.Position> positions) {
     }
 
     /** If the timeline does not lead to that backup after all, it ends before it. */
-    private static boolean precedes(LogArchiver.Position position, Backup backup) {
+    private static boolean precedes(TimelineEnd position, Backup backup) {
         return backup.incarnation() == position.timeline().incarnation()
                 && position.last().index() < backup.checkpoint().index();
     }
 
-    private static boolean reaches(Period period, LogArchiver.Position position) {
+    private static boolean reaches(Period period, TimelineEnd position) {
         return (position.timeline().equals(period.timeline())
                         && period.backups().getFirst().checkpoint().index()
                                 <= position.last().index()

@@ -305,7 +305,7 @@ public final class BackupRun {
                 status.drill());
     }
 
-    private LogArchiver.@Nullable Position position() {
+    private @Nullable TimelineEnd position() {
         Opened open = opened;
         return open == null ? null : open.archiver().root().position();
     }
@@ -351,7 +351,7 @@ public final class BackupRun {
     private boolean wasVerified() throws IOException {
         Opened open = opened;
         Survey last = survey;
-        LogArchiver.Position position = position();
+        TimelineEnd position = position();
         long before = archivedIndex;
         archivedIndex = position == null ? before : position.last().index();
         if (open == null || last == null || archivedIndex == before || !isDue(verificationCheckDue)) {
@@ -439,7 +439,7 @@ public final class BackupRun {
             return;
         }
         surveyDue = true;
-        Map<Integer, LogArchiver.Position> positions = open.archiver().positions();
+        Map<Integer, TimelineEnd> positions = open.archiver().positions();
         ClusterCatalog catalog = ClusterCatalog.read(open.repository());
         Restorable restorable = Restorable.of(catalog, DamageRecord.readAll(open.repository()));
         BackupStatus status = StatusReport.of(catalog, restorable);

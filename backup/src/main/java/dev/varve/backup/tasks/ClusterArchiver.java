@@ -157,10 +157,10 @@ final class ClusterArchiver {
     }
 
     /** Returns the end of each group's timeline; nothing if one of them has none. */
-    synchronized Map<Integer, LogArchiver.Position> positions() {
-        Map<Integer, LogArchiver.Position> positions = new TreeMap<>();
+    synchronized Map<Integer, TimelineEnd> positions() {
+        Map<Integer, TimelineEnd> positions = new TreeMap<>();
         for (LogArchiver group : groups.values()) { // Parents first: they pass a split only after adding the child.
-            LogArchiver.Position position = group.position();
+            TimelineEnd position = group.position();
             if (position == null) {
                 return Map.of();
             }
@@ -171,7 +171,7 @@ final class ClusterArchiver {
 
     /** True if each group still has one of these timelines, or has been split off since. */
     boolean continues(Map<Integer, BackupName> timelines) {
-        Map<Integer, LogArchiver.Position> positions = positions();
+        Map<Integer, TimelineEnd> positions = positions();
         return !positions.isEmpty()
                 && positions.entrySet().stream()
                         .allMatch(each -> each.getValue()
@@ -187,15 +187,14 @@ final class ClusterArchiver {
     /** Returns the time before which all writes can be restored; null if a group has no timeline. */
     @Nullable
     Instant until() {
-        Map<Integer, LogArchiver.Position> positions = positions();
-        LogArchiver.Position ofRoot = positions.get(0);
+        Map<Integer, TimelineEnd> positions = positions();
+        TimelineEnd ofRoot = positions.get(0);
         if (ofRoot == null || positions.size() == 1) {
             return ofRoot == null ? null : ofRoot.until();
         }
-        Instant until =
-                positions.values().stream().map(LogArchiver.Position::until).reduce(ofRoot.until(), Times::earlier);
+        Instant until = positions.values().stream().map(TimelineEnd::until).reduce(ofRoot.until(), Times::earlier);
         long settled = positions.values().stream()
-                .mapToLong(LogArchiver.Position::settledRevision)
+                .mapToLong(TimelineEnd::settledRevision)
                 .min()
                 .orElseThrow();
         if (settled >= writtenRevision()) {
@@ -217,7 +216,7 @@ final class ClusterArchiver {
     }
 
     private static boolean lacks(LogArchiver group, long revision) {
-        LogArchiver.Position position = group.position();
+        TimelineEnd position = group.position();
         return position != null && position.settledRevision() < revision;
     }
 
@@ -286,7 +285,7 @@ final class ClusterArchiver {
             catchUp(at.getValue());
         }
         Instant caughtUp = positions().values().stream()
-                .map(LogArchiver.Position::until)
+                .map(TimelineEnd::until)
                 .min(Comparator.naturalOrder())
                 .orElse(null);
         return caughtUp != null && (groups.size() == 1 || settle(writtenRevision())) ? caughtUp : null;

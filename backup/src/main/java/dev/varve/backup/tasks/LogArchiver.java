@@ -1,18 +1,13 @@
 package dev.varve.backup.tasks;
 
 import dev.varve.backup.catalog.Lineage;
-import dev.varve.backup.catalog.Place;
-import dev.varve.backup.catalog.StoredPiece;
-import dev.varve.backup.catalog.Timeline;
 import dev.varve.backup.format.Backup;
-import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.Description;
 import dev.varve.backup.format.EntryMark;
 import dev.varve.backup.format.Piece;
 import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.Times;
-import dev.varve.backup.progress.Pause;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.source.BackupSource;
 import dev.varve.backup.source.LogAnswer;
@@ -21,16 +16,11 @@ import dev.varve.backup.source.UnavailableException;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.log.LogEntry;
 import java.io.IOException;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -48,61 +38,6 @@ final class LogArchiver {
     /** A larger change of the difference between the clocks is not jitter. */
     private static final long OFFSET_CHANGE_MICROS = 1_000_000;
 
-    /** How long a gap waits for a node that may have the missing entries. */
-    private static final Duration FOLLOWER_WAIT = Duration.ofSeconds(30);
-
-    /**
-     * The end of a timeline.
-     *
-     * @param last the last archived entry
-     * @param until all writes before this time are archived
-     * @param offsetMicros the wall clock less cluster time, as it was then
-     * @param group the group of the last piece
-     * @param groupPieces the number of pieces in that group; 0 if the timeline has none
-     * @param settledRevision later entries have only writes with higher commit revisions
-     */
-    record Position(
-            BackupName timeline,
-            EntryMark last,
-            Instant until,
-            long offsetMicros,
-            long group,
-            int groupPieces,
-            long settledRevision) {
-
-        static Position of(Backup backup) {
-            return new Position(
-                    backup.name(),
-                    backup.checkpoint(),
-                    backup.time(),
-                    backup.offsetMicros(),
-                    0,
-                    0,
-                    backup.settledRevision());
-        }
-
-        static Position after(Piece piece, int groupPieces) {
-            PieceName name = piece.name();
-            EntryMark last = piece.mark(name.lastIndex());
-            return new Position(
-                    name.timeline(),
-                    last,
-                    name.until(),
-                    piece.offsetMicros(),
-                    name.group(),
-                    groupPieces,
-                    name.lastRevision());
-        }
-
-        Place place() {
-            return new Place(last, until);
-        }
-
-        Position until(Instant time, long offset) {
-            return new Position(timeline, last, time, offset, group, groupPieces, settledRevision);
-        }
-    }
-
     /** Learns of a split after its link is stored, and before the position passes it. */
     @FunctionalInterface
     interface Splits {
@@ -111,12 +46,12 @@ final class LogArchiver {
 
     private final OpenRepository repository;
     private final Destination destination;
-    private final Nodes nodes;
+    private final LogSources sources;
     private final Splits splits;
     private final TaskContext context;
 
     /** Null while there is no timeline. Only {@link #begin} sets it then; otherwise only {@link #step} changes it. */
-    private volatile @Nullable Position position;
+    private volatile @Nullable TimelineEnd position;
 
     /** The newest backup that is known. A new timeline can begin there if it is newer than the end of the old one. */
     private @Nullable Backup spare;
@@ -135,11 +70,6 @@ final class LogArchiver {
 
     private volatile @Nullable PieceName lastPiece;
 
-    private @Nullable BackupSource leader;
-
-    /** Since when no node that answers has the next entry; null if one had it. */
-    private @Nullable Duration goneSince;
-
     /** The revision of the last archived write, or of the last backup. A raise is no write. */
     private final AtomicLong writtenRevision = new AtomicLong();
 
@@ -152,7 +82,7 @@ final class LogArchiver {
     LogArchiver(OpenRepository repository, Destination destination, Nodes nodes, Splits splits, TaskContext context) {
         this.repository = repository;
         this.destination = destination;
-        this.nodes = nodes;
+        this.sources = new LogSources(repository.shard(), nodes, context);
         this.splits = splits;
         this.context = context;
     }
@@ -165,9 +95,12 @@ final class LogArchiver {
     void continueAfter(Backup newest, boolean sharded) throws IOException {
         incarnation = newest.incarnation();
         spare = newest;
-        Position end = resume(newest, sharded ? newest.revision() : Long.MAX_VALUE);
-        position = end;
-        writtenRevision.set(end == null ? 0 : end.settledRevision());
+        ResumePoint point = ResumePoint.find(repository, newest, sharded ? newest.revision() : Long.MAX_VALUE, context);
+        if (point != null) {
+            lastPiece = point.lastPiece();
+            position = point.end();
+            writtenRevision.set(point.end().settledRevision());
+        }
     }
 
     int shard() {
@@ -189,55 +122,6 @@ final class LogArchiver {
         return current;
     }
 
-    /**
-     * Continues the timeline of the backup's incarnation that ends last in history, whatever the time in its name.
-     *
-     * @param lastBegin timelines that begin after this revision are left out
-     */
-    private @Nullable Position resume(Backup newest, long lastBegin) throws IOException {
-        List<Position> ends = new ArrayList<>();
-        List<PieceName> names = new ArrayList<>();
-        for (Timeline timeline : Timeline.list(repository.objects()).reversed()) {
-            BackupName name = timeline.name();
-            List<StoredPiece> group = name.incarnation() == newest.incarnation() && name.revision() <= lastBegin
-                    ? lastGroup(timeline)
-                    : List.of();
-            if (group.isEmpty()) {
-                continue;
-            }
-            PieceName last = group.stream()
-                    .map(StoredPiece::name)
-                    .max(Comparator.comparingLong(PieceName::lastIndex))
-                    .orElseThrow();
-            try {
-                ends.add(Position.after(repository.piece(last), group.size()));
-                names.add(last);
-            } catch (DamagedObjectException e) {
-                if (ends.isEmpty()) {
-                    context.progress().note(e.getMessage() + " The archive continues at a new backup.");
-                    return null;
-                }
-            }
-        }
-        if (ends.isEmpty()) {
-            return Position.of(newest);
-        }
-        Position end = Place.sorted(ends, Position::place).getLast();
-        repository.objects().sync(PieceName.folder(end.timeline(), end.group()));
-        lastPiece = names.get(ends.indexOf(end));
-        return end;
-    }
-
-    private static List<StoredPiece> lastGroup(Timeline timeline) throws IOException {
-        for (long group : timeline.groups().reversed()) {
-            List<StoredPiece> pieces = timeline.pieces(group);
-            if (!pieces.isEmpty()) {
-                return pieces;
-            }
-        }
-        return List.of();
-    }
-
     /** The piece that was archived last; null if there is none. */
     @Nullable
     PieceName lastPiece() {
@@ -252,7 +136,7 @@ final class LogArchiver {
 
     /** The end of the current timeline; null if there is none. */
     @Nullable
-    Position position() {
+    TimelineEnd position() {
         return position;
     }
 
@@ -267,7 +151,7 @@ final class LogArchiver {
         spare = backup;
         incarnation = backup.incarnation();
         if (position == null) {
-            position = Position.of(backup);
+            position = TimelineEnd.of(backup);
             writtenRevision.set(backup.revision());
         }
     }
@@ -283,19 +167,20 @@ final class LogArchiver {
         if (pending != null) {
             store(pending);
         }
-        Position at = position;
+        TimelineEnd at = position;
         if (at == null) {
             return false;
         }
         LogAnswer answer;
         try {
-            answer = ask(at.last().index(), raise, silent);
+            answer = sources.askLeader(at.last().index(), raise, silent);
         } catch (LogGoneException e) {
-            return askFollowers(at, silent) || end(at, address() + " no longer has the next entries", continued);
+            return askFollowers(at, silent)
+                    || end(at, sources.address() + " no longer has the next entries", continued);
         }
         if (answer.incarnation() != at.timeline().incarnation()) {
-            destination.checkIncarnation(Lineage.read(repository.shard(0)), answer.incarnation(), address());
-            return end(at, address() + " has the accepted incarnation", true);
+            destination.checkIncarnation(Lineage.read(repository.shard(0)), answer.incarnation(), sources.address());
+            return end(at, sources.address() + " has the accepted incarnation", true);
         }
         LogAnswer ofEpoch = withinEpoch(at, answer);
         if (ofEpoch == null) {
@@ -303,11 +188,15 @@ final class LogArchiver {
         }
         if (!follows(at, answer)) {
             return lacksMark(at, answer)
-                    ? askFollowers(at, silent) || end(at, address() + " no longer has the last archived entry", true)
-                    : end(at, address() + " has another history, as after a reset to an old copy of its disk", true);
+                    ? askFollowers(at, silent)
+                            || end(at, sources.address() + " no longer has the last archived entry", true)
+                    : end(
+                            at,
+                            sources.address() + " has another history, as after a reset to an old copy of its disk",
+                            true);
         }
         continued = true;
-        goneSince = null;
+        sources.stopWaiting();
         noteGaps();
         append(at, ofEpoch);
         current = ofEpoch.complete();
@@ -321,7 +210,7 @@ final class LogArchiver {
      * Returns the part of an answer before the next recovery of the group; null if it begins after one. A timeline must
      * end there even if the survivor has all its entries. It may lack later writes that other groups have archived.
      */
-    private static @Nullable LogAnswer withinEpoch(Position at, LogAnswer answer) {
+    private static @Nullable LogAnswer withinEpoch(TimelineEnd at, LogAnswer answer) {
         int epoch = at.last().epoch();
         List<LogEntry> entries = answer.entries().stream()
                 .takeWhile(entry -> EntryMark.of(entry).epoch() <= epoch)
@@ -338,11 +227,11 @@ final class LogArchiver {
                         answer.clusterMicros());
     }
 
-    private boolean follows(Position at, LogAnswer answer) throws IOException {
+    private boolean follows(TimelineEnd at, LogAnswer answer) throws IOException {
         return lacksMark(at, answer) ? isLink(at) : answer.previous().matches(at.last());
     }
 
-    private boolean lacksMark(Position at, LogAnswer answer) {
+    private boolean lacksMark(TimelineEnd at, LogAnswer answer) {
         return shard() != 0 && answer.previous().equals(new EntryMark(at.last().index(), 0, 0));
     }
 
@@ -353,68 +242,21 @@ final class LogArchiver {
      * @return false if no replica has the next entry, or the cluster has no shards
      * @throws UnavailableException for a while, if a node that may have the entry does not answer
      */
-    private boolean askFollowers(Position at, Map<BackupSource, UnavailableException> silent) throws IOException {
-        if (!nodes.expectsShards()) {
-            return false;
+    private boolean askFollowers(TimelineEnd at, Map<BackupSource, UnavailableException> silent) throws IOException {
+        LogAnswer answer = sources.askFollowers(at.last().index(), silent, stale -> {
+            LogAnswer part = stale.incarnation() == at.timeline().incarnation() ? withinEpoch(at, stale) : null;
+            return part != null && !part.entries().isEmpty() && follows(at, part) ? part : null;
+        });
+        if (answer != null) {
+            // The cluster time of a follower is not exact, so the last offset dates the entries.
+            Instant wall = Times.later(Times.ofMicros(answer.wallMicros()), at.until());
+            store(piece(at, answer.entries(), at.offsetMicros(), wall, false));
         }
-        var _ = nodes.discover();
-        UnavailableException doubt = null;
-        for (BackupSource source : nodes.from(null)) {
-            try {
-                LogAnswer stale = request(
-                        source, silent, () -> source.staleLog(shard(), at.last().index()));
-                LogAnswer answer = stale.incarnation() == at.timeline().incarnation() ? withinEpoch(at, stale) : null;
-                if (answer != null && !answer.entries().isEmpty() && follows(at, answer)) {
-                    goneSince = null;
-                    // The cluster time of a follower is not exact, so the last offset dates the entries.
-                    Instant wall = Times.later(Times.ofMicros(answer.wallMicros()), at.until());
-                    store(piece(at, answer.entries(), at.offsetMicros(), wall, false));
-                    return true;
-                }
-            } catch (LogGoneException e) {
-                // Another replica may have kept more.
-            } catch (UnavailableException e) {
-                doubt = e.reason() == UnavailableException.Reason.NO_REPLICA ? doubt : e;
-            }
-        }
-        Duration since = goneSince == null ? context.elapsed() : goneSince;
-        goneSince = since;
-        if (doubt != null && !context.hasPassed(FOLLOWER_WAIT, since)) {
-            throw new UnavailableException(
-                    "The leader of " + TaskContext.group(shard()) + " lacks entries that another node may have. "
-                            + TaskContext.sentence(doubt),
-                    doubt);
-        }
-        return false;
-    }
-
-    private interface Request {
-        LogAnswer send() throws IOException;
-    }
-
-    /** Each request to a node that hangs takes a whole timeout, and would delay the logs of all other groups. */
-    private LogAnswer request(BackupSource source, Map<BackupSource, UnavailableException> silent, Request request)
-            throws IOException {
-        UnavailableException earlier = silent.get(source);
-        if (earlier != null) {
-            throw earlier;
-        }
-        try {
-            LogAnswer answer = request.send();
-            nodes.answered(source);
-            return answer;
-        } catch (UnavailableException e) {
-            Pause.checkInterrupt();
-            nodes.failed(source, e);
-            if (e.reason() == UnavailableException.Reason.SILENT) {
-                silent.put(source, e);
-            }
-            throw e;
-        }
+        return answer != null;
     }
 
     /** True if a position is the split at which this shard began. All its histories have that entry. */
-    private boolean isLink(Position at) throws IOException {
+    private boolean isLink(TimelineEnd at) throws IOException {
         try {
             return at.groupPieces() == 0
                     && repository.description(at.timeline()).backup().isLink();
@@ -423,45 +265,16 @@ final class LogArchiver {
         }
     }
 
-    private String address() {
-        return Objects.requireNonNull(leader).address();
-    }
-
-    /** Asks each node at most once, the last leader first. */
-    private LogAnswer ask(long afterIndex, boolean raise, Map<BackupSource, UnavailableException> silent)
-            throws IOException {
-        Set<String> reasons = new TreeSet<>();
-        Set<BackupSource> asked = new HashSet<>();
-        do {
-            for (BackupSource source : nodes.from(leader)) {
-                try {
-                    if (asked.add(source)) {
-                        leader = source;
-                        return request(source, silent, () -> source.log(shard(), afterIndex, raise));
-                    }
-                } catch (UnavailableException e) {
-                    if (shard() == 0 || e.reason() != UnavailableException.Reason.NO_REPLICA) {
-                        reasons.add(TaskContext.sentence(e));
-                    }
-                }
-            }
-        } while (nodes.discover());
-        leader = null;
-        String why = String.join(" ", reasons);
-        throw new UnavailableException(
-                shard() == 0 ? why : ("No node that answers leads shard " + shard() + ". " + why).strip(), null);
-    }
-
     /** @param accepted true if the node is known to have an incarnation that the repository takes */
-    private synchronized boolean end(Position at, String reason, boolean accepted) {
+    private synchronized boolean end(TimelineEnd at, String reason, boolean accepted) {
         Backup next = spare;
         spare = null;
-        goneSince = null;
+        sources.stopWaiting();
         boolean usable = next != null
                 && !next.name().equals(at.timeline())
                 && (next.incarnation() != at.timeline().incarnation()
-                        || Position.of(next).place().isAfter(at.place()));
-        position = next != null && usable ? Position.of(next) : null;
+                        || TimelineEnd.of(next).place().isAfter(at.place()));
+        position = next != null && usable ? TimelineEnd.of(next) : null;
         gaps.add("The log archive" + (shard() == 0 ? "" : " of shard " + shard()) + " has a gap after "
                 + Times.show(at.until()) + ": " + reason + ". It continues at " + (usable ? "the newest" : "a new")
                 + " backup.");
@@ -476,8 +289,8 @@ final class LogArchiver {
         gaps.clear();
     }
 
-    private void append(Position start, LogAnswer answer) throws IOException {
-        Position at = start;
+    private void append(TimelineEnd start, LogAnswer answer) throws IOException {
+        TimelineEnd at = start;
         List<LogEntry> entries = answer.entries();
         Instant wall = Times.ofMicros(answer.wallMicros());
         long offsetMicros = answer.wallMicros() - answer.clusterMicros();
@@ -498,13 +311,14 @@ final class LogArchiver {
         }
     }
 
-    private Piece piece(Position at, List<LogEntry> entries, long offsetMicros, Instant wall, boolean complete)
+    private Piece piece(TimelineEnd at, List<LogEntry> entries, long offsetMicros, Instant wall, boolean complete)
             throws IOException {
         long index = at.last().index();
         long revision = at.settledRevision();
         for (LogEntry entry : entries) {
             if (entry.index() != ++index) {
-                throw new IOException(address() + " sent entry " + entry.index() + " in place of " + index + ".");
+                throw new IOException(
+                        sources.address() + " sent entry " + entry.index() + " in place of " + index + ".");
             }
             revision = Piece.settledRevision(entry, revision);
         }
@@ -516,7 +330,7 @@ final class LogArchiver {
         return new Piece(name, at.last(), at.until(), offsetMicros, entries);
     }
 
-    private Position store(Piece piece) throws IOException {
+    private TimelineEnd store(Piece piece) throws IOException {
         pending = piece;
         Map<Integer, Description> links = piece.links(shard());
         for (Map.Entry<Integer, Description> link : links.entrySet()) {
@@ -530,8 +344,9 @@ final class LogArchiver {
         links.forEach((child, link) -> splits.linked(child, link.backup()));
         writtenRevision.accumulateAndGet(piece.writtenRevision(), Math::max);
         lastPiece = piece.name();
-        Position before = Objects.requireNonNull(position);
-        Position next = Position.after(piece, piece.name().group() == before.group() ? before.groupPieces() + 1 : 1);
+        TimelineEnd before = Objects.requireNonNull(position);
+        TimelineEnd next =
+                TimelineEnd.after(piece, piece.name().group() == before.group() ? before.groupPieces() + 1 : 1);
         position = next;
         return next;
     }
