@@ -139,6 +139,19 @@ class EndedHoldsTest {
     }
 
     @Test
+    void theBackupHasTheLatestWritesOfAShardThatIsNotTakenAgain() throws IOException {
+        Backup backup = create((shard, file) -> {
+            cluster.move(3, 1);
+            if (shard == 6) {
+                cluster.write(Map.of("a", "late" + file));
+                clock.advance(Duration.ofMillis(1));
+            }
+        });
+
+        assertThat(cluster.expected(backup.clusterRevision()).get("a")).startsWith("late");
+    }
+
+    @Test
     void splitsAndAnUnfinishedWriteBetweenTheHoldsTearNothing() throws IOException {
         List<ShardedStores.Spanning> unfinished = new ArrayList<>();
         Backup backup = BackupCreation.create(
