@@ -7,6 +7,7 @@ module dev.varve.commands {
 
     exports dev.varve.commands;
     exports dev.varve.commands.collections;
+    exports dev.varve.commands.events;
     exports dev.varve.commands.functions;
     exports dev.varve.commands.operations;
     exports dev.varve.commands.shards;

@@ -1,5 +1,7 @@
 package dev.varve.commands;
 
+import dev.varve.commands.events.EventSetting;
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.FrameEncoder;
@@ -67,17 +69,22 @@ final class DeadlineFrames {
     }
 
     /** Adds the frames for the log. The delete of an expired key has a form of its own: it names the deadline. */
-    FrameEncoder addTo(FrameEncoder frames) {
+    FrameEncoder addTo(FrameEncoder frames, EventSetting events) {
+        byte[] event = events.encoded(KeyEvent.EXPIRED);
         for (byte[] row : expiredRows) {
-            add(frames, FrameKind.DELETE, Frames.USER, DeadlineRow.key(row), DeadlineRow.deadlineMicros(row));
+            byte[] key = DeadlineRow.key(row);
+            frames.delete(key, DeadlineRow.deadlineMicros(row), events.listsEvents());
+            if (event != null) {
+                frames.add(FrameKind.MESSAGE, false, Frames.EVENTS, key, event);
+            }
         }
-        expiredRows.forEach(row -> add(frames, FrameKind.DELETE, Frames.SYSTEM, row, 0));
-        oldRows.forEach(row -> add(frames, FrameKind.DELETE, Frames.SYSTEM, row, 0));
-        newRows.forEach(row -> add(frames, FrameKind.PUT, Frames.SYSTEM, row, 0));
+        expiredRows.forEach(row -> add(frames, FrameKind.DELETE, row));
+        oldRows.forEach(row -> add(frames, FrameKind.DELETE, row));
+        newRows.forEach(row -> add(frames, FrameKind.PUT, row));
         return frames;
     }
 
-    private static void add(FrameEncoder frames, byte kind, int keyspace, byte[] key, long deadlineMicros) {
-        frames.add(kind, frames.frames() == 0, keyspace, key, NOTHING, deadlineMicros);
+    private static void add(FrameEncoder frames, byte kind, byte[] row) {
+        frames.add(kind, frames.frames() == 0, Frames.SYSTEM, row, NOTHING);
     }
 }

@@ -129,7 +129,9 @@ final class Decider {
         Effects plain = pending.note == null && pending.command.conditions().isEmpty()
                 ? pending.encodedFor(sequencer.proposer())
                 : null;
-        if (plain != null && !expiry.mayReplaceOverdue(plain.changes())) {
+        if (plain != null
+                && !expiry.mayReplaceOverdue(plain.changes())
+                && !PlainEvents.concern(state.events(), plain.changes())) {
             propose(pending, plain);
         } else if (pending.runs >= WriteSequencer.RUNS_MAX) {
             isRefused(
@@ -238,7 +240,8 @@ final class Decider {
             return null;
         }
         for (Expiries.Part part : expiries.parts()) {
-            StoreException refusal = proposeSystem(sequencer.systemWrite(outcome -> {}), part.keys()::addTo, part);
+            SystemRows frames = write -> part.keys().addTo(write, state.events());
+            StoreException refusal = proposeSystem(sequencer.systemWrite(outcome -> {}), frames, part);
             if (refusal != null) {
                 return refusal;
             }

@@ -2,6 +2,7 @@ package dev.varve.commands;
 
 import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.collections.Head;
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
@@ -62,7 +63,11 @@ record EndFields(List<byte[]> rows, boolean waits) implements Operation {
             Rows hash = !keys.isHalfFull() && isFor(row, keys.prior().peek(key)) ? view.rows(key) : null;
             if (hash != null) {
                 long fitting = view.limits().writeBytesMax() / 4 / (3L * (2 * key.length + ROW_BYTES_MAX));
+                long before = hash.count();
                 HashRows.of(hash, view.times()).deleteOverdue(Math.clamp(fitting, 1, FIELDS_MAX / rows.size()));
+                if (hash.count() < before) {
+                    view.emit(KeyEvent.HEXPIRED, key);
+                }
             }
         }
         return Result.of(0);

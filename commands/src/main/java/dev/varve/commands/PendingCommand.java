@@ -326,7 +326,7 @@ final class PendingCommand implements WriteCallback {
     /** Encodes the changes if they depend on no decision and need no memory. Called before the lock is taken. */
     void encodeEarly(Proposer proposer) {
         if (!huge && !hasOperations()) {
-            effects = encode(proposer, note);
+            effects = encode(proposer, command.changes(), note);
         }
     }
 
@@ -337,9 +337,9 @@ final class PendingCommand implements WriteCallback {
     }
 
     /** Encodes the changes of a command without operations. */
-    Effects encode(Proposer proposer, @Nullable RequestRecord row) {
-        PreparedWrite write = prepare(proposer, command.changes(), row == null ? command.users() : row);
-        return new Effects(command.changes(), row, proposer, write, null);
+    Effects encode(Proposer proposer, WriteBatch changes, @Nullable RequestRecord row) {
+        PreparedWrite write = prepare(proposer, changes, row == null ? command.users() : row);
+        return new Effects(changes, row, proposer, write, null);
     }
 
     PreparedWrite prepare(Proposer proposer, WriteBatch changes, @Nullable SystemRows rows) {

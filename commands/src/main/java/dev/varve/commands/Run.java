@@ -1,6 +1,7 @@
 package dev.varve.commands;
 
 import dev.varve.commands.PriorState.Need;
+import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.WrongType;
@@ -241,11 +242,14 @@ final class Run {
 
     @SuppressWarnings("ReferenceEquality") // A row that differs is a new object.
     private void encodeChanges() {
-        Effects encoded = pending.encodedFor(proposer);
+        EventSetting events = state.events();
+        boolean hasEvents = PlainEvents.concern(events, command.changes());
+        WriteBatch changes = hasEvents ? PlainEvents.copy(command.changes(), events, prior) : command.changes();
+        Effects encoded = hasEvents ? null : pending.encodedFor(proposer);
         if (pending.huge) {
-            prior.holdExactly(PendingCommand.LOG_COPIES * pending.sizeBytes);
+            prior.holdExactly(PendingCommand.LOG_COPIES * (pending.sizeBytes + CollectionChanges.eventBytes(changes)));
         }
-        effects = encoded != null && encoded.note() == note ? encoded : pending.encode(proposer, note);
+        effects = encoded != null && encoded.note() == note ? encoded : pending.encode(proposer, changes, note);
     }
 
     private void applyOperations() {
@@ -279,10 +283,7 @@ final class Run {
         if (resultBytes > command.resultBytesMax()) {
             encodeRefusal(new Result(Result.Failure.RESULTS_TOO_LARGE, resultBytes, null));
         } else {
-            WriteBatch changes = new WriteBatch();
-            if (!command.changes().isEmpty()) {
-                command.changes().mutations().forEach(changes::add);
-            }
+            WriteBatch changes = PlainEvents.copy(command.changes(), view.events, prior);
             view.addTo(changes);
             encode(changes, view, results);
         }
@@ -313,8 +314,13 @@ final class Run {
     private void encode(WriteBatch changes, WriteView view, List<Result> results) {
         boolean changesNothing = changes.isEmpty() && !view.deadlines().deletesRows();
         RequestRecord row = row(results, changesNothing);
-        long computedBytes =
-                Math.max(0, view.writtenBytes() - pending.sizeBytes) + (row == null ? 0 : row.value().length);
+        long eventBytes = CollectionChanges.eventBytes(changes);
+        if (eventBytes > 0) { // A message between nodes has room for one batch beside the changes.
+            prior.checkEvents(eventBytes + view.deadlineBytes());
+        }
+        long computedBytes = Math.max(0, view.writtenBytes() - pending.sizeBytes)
+                + (row == null ? 0 : row.value().length)
+                + eventBytes;
         if (needsParts(changes, view)) {
             prior.requireLevel(ClusterLevel.LARGE_WRITES);
             CollectionChanges.of(changes).writeInParts(view.deadlineBytes() + (row == null ? 0 : row.value().length));
@@ -336,7 +342,7 @@ final class Run {
         PreparedWrite write = pending.prepare(
                 proposer,
                 view.logged(changes),
-                frames -> view.deadlines().addTo(row == null ? frames : row.addTo(frames)));
+                frames -> view.deadlines().addTo(row == null ? frames : row.addTo(frames), view.events));
         effects = new Effects(
                 changes,
                 view.changedRows(),
@@ -349,9 +355,10 @@ final class Run {
                 view.deadlines().expired());
     }
 
-    /** Deadline rows count only for a large run. Any other write that fits a batch needs no level. */
+    /** Deadline rows and events count only for a large run. Any other write that fits a batch needs no level. */
     private boolean needsParts(WriteBatch changes, WriteView view) {
-        long bytes = CollectionChanges.limitedBytes(changes);
+        long bytes =
+                CollectionChanges.limitedBytes(changes) + (prior.isLarge() ? CollectionChanges.eventBytes(changes) : 0);
         return bytes > 0
                 && bytes + (prior.isLarge() ? view.deadlineBytes() : 0) > state.batchBytesMax()
                 && prior.grows();

@@ -59,6 +59,17 @@ abstract class RunMemory extends RunBudget {
         }
     }
 
+    /** Ends a run whose events exceed a batch, unless it {@link #grows}. No script may go on without its event. */
+    void checkEvents(long bytes) {
+        if (bytes > state.limits().writeBytesMax() && !grows()) {
+            throw abort(new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the keyspace events of the write would take at least " + bytes + " bytes, the limit is "
+                            + state.limits().writeBytesMax() + " (--max-batch-bytes); nothing was written. Write"
+                            + " fewer keys at once, or turn classes of notify-keyspace-events off"));
+        }
+    }
+
     /**
      * Lets a script or a transaction pass a limit of a request. Returns false for any other command, and for one
      * that spans shards. A pipeline is repeated command by command instead.

@@ -2,6 +2,7 @@ package dev.varve.commands;
 
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.Thresholds;
+import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Right;
 import dev.varve.storage.Entry;
@@ -105,6 +106,11 @@ public interface StateReader {
     /** Returns the size of the pieces of a large write. */
     default int pieceBytes() {
         return Math.min(thresholds().pieceBytes(), batchBytesMax() / 4);
+    }
+
+    /** Returns the setting for keyspace events. It changes with the users. Never throws. */
+    default EventSetting events() {
+        return EventSetting.DEFAULT;
     }
 
     /** Returns the revision of the present table of users. It grows with each change of a user. */

@@ -2,6 +2,7 @@ package dev.varve.commands;
 
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.Thresholds;
+import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.ReadableRanges;
 import dev.varve.commands.users.Right;
@@ -169,6 +170,11 @@ public final class StoredState implements StateReader {
     @Override
     public ValueLimits limits() {
         return limits;
+    }
+
+    @Override
+    public EventSetting events() {
+        return users.get().events();
     }
 
     @Override

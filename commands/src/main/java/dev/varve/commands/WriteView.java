@@ -9,6 +9,8 @@ import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
 import dev.varve.commands.collections.RowChanges;
+import dev.varve.commands.events.EventSetting;
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.StoredValue;
@@ -24,6 +26,7 @@ import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.RowKeys;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -53,6 +56,12 @@ final class WriteView extends LimitedView {
     /** The size of the frame of a deadline row, without the key. */
     private static final int DEADLINE_ROW_BYTES = StoreOptions.CHANGE_BYTES + 2 * Long.BYTES + 1;
 
+    /** The memory of the objects for an event, until its write is encoded. */
+    private static final int EVENT_OBJECT_BYTES = 96;
+
+    /** As it was when the run began. */
+    final EventSetting events;
+
     private final Sender sender;
     private final Times times;
 
@@ -74,6 +83,13 @@ final class WriteView extends LimitedView {
     private long openedBytes;
 
     private long messageBytes;
+    private long eventBytes;
+
+    /** Whether the deletes of the write stand for no event. */
+    private boolean listsEvents;
+
+    /** The key that was created last, until it has had its event {@code new}. */
+    private byte @Nullable [] created;
 
     /** Null until the first scan. From then on it is notified of each changed key. */
     private @Nullable KeyScan scan;
@@ -107,8 +123,8 @@ final class WriteView extends LimitedView {
         }
     }
 
-    @SuppressWarnings("ArrayRecordComponent") // Never compared.
-    private record Message(byte[] channel, byte[] bytes, boolean sharded) {}
+    /** Adds a published message or an event to the write. */
+    private interface Message extends Consumer<CollectionChanges> {}
 
     /** A collection in this view. Its first change makes it a change of its key. */
     private final class Opened implements KeyRows.Owner {
@@ -192,6 +208,8 @@ final class WriteView extends LimitedView {
 
     WriteView(PriorState prior, StateReader state, Sender sender, Times times) {
         super(prior, state);
+        this.events = state.events();
+        this.listsEvents = events.listsEvents();
         this.sender = sender;
         this.times = times;
     }
@@ -297,6 +315,7 @@ final class WriteView extends LimitedView {
         Change before = changes.get(name);
         Opened former = opened == null ? null : opened.get(name);
         long present = 0;
+        boolean existed = before != null && now(name, before) != null;
         if (before != null) {
             countWritten(-before.stringBytes());
             present = before.now == null ? 0 : before.now.deadlineMicros();
@@ -309,6 +328,7 @@ final class WriteView extends LimitedView {
             }
             prior.replaces(found); // An overdue key expires first, with all its rows.
             present = found.exists ? found.deadlineMicros : 0;
+            existed = found.exists;
             before = new Change(found.exists, present, null);
         }
         if (former != null) {
@@ -316,6 +336,7 @@ final class WriteView extends LimitedView {
             deleteRows(former);
         }
         StoredValue now = value != null && hasPassed(value.deadlineMicros(), present) ? null : value;
+        created = existed || value == null ? created : name.key;
         Change change = new Change(before.existed, before.formerMicros, now);
         keyBytes += set(name, change) ? StoreOptions.CHANGE_BYTES + name.key.length : 0;
         if (scan != null) {
@@ -535,7 +556,7 @@ final class WriteView extends LimitedView {
     @Override
     long overheadBytes() {
         long objects = (scan == null ? 2L : 3L) * changes.size() / 2 + (deadRows == null ? 0 : deadRows.count());
-        return CHANGE_OBJECT_BYTES * objects + 2 * (keyBytes + deadlineBytes) + openedBytes;
+        return CHANGE_OBJECT_BYTES * objects + 2 * (keyBytes + deadlineBytes) + openedBytes + eventMemory();
     }
 
     @Override
@@ -554,9 +575,53 @@ final class WriteView extends LimitedView {
         limits().check("publish", messageBytes); // Each node holds the messages of a write at once.
         prior.spend(1, bytes);
         prior.publishes(channel);
-        messages = with(messages, new Message(channel, message, sharded));
+        messages = with(messages, write -> write.publish(channel, message, sharded));
         countWritten(bytes);
         checkSize();
+    }
+
+    @Override
+    public boolean hasEvents() {
+        return listsEvents;
+    }
+
+    @Override
+    public void emit(KeyEvent event, byte[] key) {
+        listsEvents |= event == KeyEvent.EVICTED; // An eviction is no "del", whatever the setting is.
+        if (!listsEvents) {
+            return;
+        }
+        HeldKey name = new HeldKey(key);
+        Change change = changes.get(name);
+        if (change == null && state.refusal(sender, Right.Kind.WRITE, key) != null) {
+            return; // A script may call a writing command that changes nothing, on a key that it may only read.
+        }
+        if (event == KeyEvent.NEW || Arrays.equals(key, created)) {
+            created = null;
+            list(KeyEvent.NEW, key);
+        }
+        if (event != KeyEvent.NEW) {
+            list(event, key);
+        }
+        if (event.removes() && change != null && now(name, change) == null) {
+            list(KeyEvent.DEL, key);
+        }
+    }
+
+    private void list(KeyEvent event, byte[] key) {
+        byte[] encoded = events.encoded(event);
+        if (encoded != null) {
+            prior.spend(1, key.length);
+            messages = with(messages, write -> write.emit(key, encoded));
+            eventBytes += StoreOptions.CHANGE_BYTES + key.length + encoded.length;
+            prior.checkEvents(eventBytes);
+            holdView();
+            prior.hold(prior.readBytes + writtenBytes() + heldBytes() + eventMemory());
+        }
+    }
+
+    private long eventMemory() {
+        return eventBytes == 0 ? 0 : 2 * eventBytes + (long) EVENT_OBJECT_BYTES * messages.size();
     }
 
     private static <T> List<T> with(List<T> list, T element) {
@@ -643,7 +708,10 @@ final class WriteView extends LimitedView {
         }
         changes.forEach((name, change) -> add(batch, name, change));
         if (!messages.isEmpty()) {
-            messages.forEach(each -> CollectionChanges.of(batch).publish(each.channel, each.bytes, each.sharded));
+            messages.forEach(each -> each.accept(CollectionChanges.of(batch)));
+        }
+        if (listsEvents && !batch.isEmpty()) {
+            CollectionChanges.of(batch).markListingEvents();
         }
         if (opened != null && onlyRemoves()) {
             CollectionChanges.of(batch).markShrinking();
@@ -672,7 +740,7 @@ final class WriteView extends LimitedView {
             putsHead |= rows != null;
             removes |= rows == null ? change.getValue().existed : rows.hasShrunk();
         }
-        return putsHead && removes && messages.isEmpty();
+        return putsHead && removes && messageBytes == 0;
     }
 
     /** Returns the changes for the log. {@link DeadlineFrames} has those of expired keys. */

@@ -3,6 +3,7 @@ package dev.varve.redis;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.Arrays;
@@ -93,6 +94,7 @@ final class BitCommands {
         int before = bit(value.bytes(), offset);
         if (before != bit || offset >> 3 >= value.length()) {
             value.edit(call, (offset >> 3) + 1, bytes -> setBit(bytes, offset, bit));
+            call.emit(KeyEvent.SETBIT, 1);
         }
         out.integer(before);
     }
@@ -204,8 +206,10 @@ final class BitCommands {
         }
         if (result.length > 0) {
             call.view().put(target, result, 0);
+            call.emit(KeyEvent.SET, 2);
         } else if (call.view().find(target) != null) {
             call.view().delete(target);
+            call.emit(KeyEvent.DEL, 2);
         }
         out.integer(result.length);
     }

@@ -1,5 +1,6 @@
 package dev.varve.redis;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.Numbers;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -92,13 +93,19 @@ final class BitFields {
         }
         StringValue value = StringValue.borrow(call, 1);
         if (length > value.length() || steps.stream().anyMatch(step -> step.changes(value.bytes()))) {
-            value.edit(call, length, bytes -> apply(steps, bytes, out));
+            boolean[] fits = {false};
+            value.edit(call, length, bytes -> fits[0] = apply(steps, bytes, out));
+            if (fits[0] || !value.exists()) {
+                call.emit(fits[0] ? KeyEvent.SETBIT : KeyEvent.NEW, 1);
+            }
         } else {
             apply(steps, value.bytes(), out);
         }
     }
 
-    private static void apply(List<Step> steps, byte[] bytes, ReplyWriter out) {
+    /** Returns whether a step has stored its number. */
+    private static boolean apply(List<Step> steps, byte[] bytes, ReplyWriter out) {
+        boolean stored = false;
         out.array(steps.size());
         for (Step step : steps) {
             long before = step.field().get(bytes);
@@ -110,8 +117,10 @@ final class BitFields {
             if (after != before) {
                 step.field().set(bytes, after);
             }
+            stored |= step.action() != Action.GET;
             out.integer(step.action() == Action.INCRBY ? after : before);
         }
+        return stored;
     }
 
     private static List<Step> steps(Call call) {

@@ -1,6 +1,7 @@
 package dev.varve.redis;
 
 import dev.varve.commands.collections.HashRows;
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Rows;
@@ -44,6 +45,21 @@ public final class Call extends Arguments {
             throw CommandException.wrongType();
         }
         return found == null ? null : visible(view.rows(key));
+    }
+
+    /** Adds a keyspace event of the key that an argument names; see {@link KeyView#emit}. */
+    void emit(KeyEvent event, int index) {
+        if (view.hasEvents()) {
+            view.emit(event, key(index));
+        }
+    }
+
+    /** Adds an event of the first key if so many members have changed, and that is not 0. Returns the number. */
+    long emitIfAny(KeyEvent event, long changed) {
+        if (changed > 0) {
+            emit(event, 1);
+        }
+        return changed;
     }
 
     /** Hides the overdue fields of a hash. Returns null if it has no others. */

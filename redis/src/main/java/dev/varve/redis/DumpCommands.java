@@ -3,10 +3,10 @@ package dev.varve.redis;
 import static dev.varve.redis.RedisCommand.Flag.DANGEROUS;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.StoredValue;
@@ -73,15 +73,18 @@ final class DumpCommands {
         }
         KeyView view = call.view();
         byte[] key = call.key(1);
-        if (!replaces && view.find(key) != null) {
+        boolean existed = view.find(key) != null;
+        if (!replaces && existed) {
             throw new CommandException("BUSYKEY Target key name already exists.");
         }
         long micros = StringCommands.micros(within(call, 2, Long.MAX_VALUE, "TTL value, must be >= 0"), false);
         check(view, call.bytes(3));
         store(view, key, call.bytes(3));
-        if (micros > 0) {
-            Expiry expiry = absolute ? Expiry.at(micros) : Expiry.in(micros);
-            var _ = new Operation.Expire(key, expiry, Operation.Expire.Deadlines.ALWAYS, null).apply(view);
+        if (micros == 0 || (absolute ? Expiry.at(micros) : Expiry.in(micros)).applyTo(view, key)) {
+            view.emit(KeyEvent.NEW, key); // Also if it replaces a key.
+            view.emit(KeyEvent.RESTORE, key);
+        } else if (existed) {
+            view.emit(KeyEvent.DEL, key);
         }
         out.ok();
     }

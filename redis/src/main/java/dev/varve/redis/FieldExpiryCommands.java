@@ -6,6 +6,7 @@ import static dev.varve.redis.RedisCommand.Flag.TAKES;
 
 import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.collections.HashRows.Deadline;
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.commands.operations.Rows;
@@ -114,6 +115,33 @@ final class FieldExpiryCommands {
         }
     }
 
+    /** Changes the fields of one command. All of them have the same event. */
+    private static final class Changes {
+
+        private @Nullable KeyEvent event;
+
+        /** Returns the reply for the field. */
+        int setDeadline(Hash hash, byte[] name, @Nullable Deadline deadline) {
+            if (deadline == null && hash.deadline(name) == null) {
+                return NO_DEADLINE;
+            }
+            boolean stays = hash.setDeadline(name, deadline);
+            event = deadline == null ? KeyEvent.HPERSIST : stays ? KeyEvent.HEXPIRE : KeyEvent.HDEL;
+            return stays ? CHANGED : DELETED;
+        }
+
+        void remove(Hash hash, byte[] name) {
+            hash.remove(name);
+            event = KeyEvent.HDEL;
+        }
+
+        void emit(Call call) {
+            if (event != null) {
+                call.emit(event, 1);
+            }
+        }
+    }
+
     private FieldExpiryCommands() {}
 
     static Family family() {
@@ -138,6 +166,7 @@ final class FieldExpiryCommands {
         String condition = call.shown(3).toUpperCase(Locale.ROOT);
         int index = List.of("NX", "XX", "GT", "LT").contains(condition) ? 4 : 3;
         int first = fields(call, index, 1, "ERR Parameter `numFields` should be greater than 0");
+        Changes changes = new Changes();
         numbers(call, out, hash, first, (found, name) -> {
             Deadline present = found.deadline(name);
             boolean holds = switch (condition) {
@@ -147,17 +176,20 @@ final class FieldExpiryCommands {
                 case "LT" -> present == null || deadline.wallMillis() < present.wallMillis();
                 default -> true;
             };
-            return !holds ? UNCHANGED : found.setDeadline(name, deadline) ? CHANGED : DELETED;
+            return !holds ? UNCHANGED : changes.setDeadline(found, name, deadline);
         });
+        changes.emit(call);
     }
 
     private static void hpersist(Call call, ReplyWriter out) {
+        Changes changes = new Changes();
         numbers(
                 call,
                 out,
                 hash(call),
                 fields(call, 2, 1, NOT_POSITIVE),
-                (hash, name) -> hash.deadline(name) != null && hash.setDeadline(name, null) ? CHANGED : NO_DEADLINE);
+                (hash, name) -> changes.setDeadline(hash, name, null));
+        changes.emit(call);
     }
 
     private static void time(Call call, ReplyWriter out, Unit unit) {
@@ -179,17 +211,21 @@ final class FieldExpiryCommands {
     }
 
     private static void hgetdel(Call call, ReplyWriter out) {
-        values(call, out, hash(call), fields(call, 2, 1, NOT_POSITIVE), Hash::remove);
+        Changes changes = new Changes();
+        values(call, out, hash(call), fields(call, 2, 1, NOT_POSITIVE), changes::remove);
+        changes.emit(call);
     }
 
     private static void hgetex(Call call, ReplyWriter out) {
         Hash hash = hash(call);
         Options options = Options.parse(call, false);
+        Changes changes = new Changes();
         values(call, out, hash, options.first, (found, name) -> {
             if (options.other || options.deadline != null) {
-                found.setDeadline(name, options.deadline);
+                changes.setDeadline(found, name, options.deadline);
             }
         });
+        changes.emit(call);
     }
 
     /** Replies with the value of each field, and then changes that field if it exists. */
@@ -215,14 +251,17 @@ final class FieldExpiryCommands {
             }
         }
         Hash hash = present != null ? present : hash(call, call.view().create(call.key(1), KeyType.HASH));
+        Changes changes = new Changes();
         for (int i = options.first; i < call.size(); i += 2) {
             if (options.other) {
                 hash.update(call.bytes(i), call.bytes(i + 1));
             } else {
                 hash.put(call.bytes(i), call.bytes(i + 1));
-                hash.setDeadline(call.bytes(i), options.deadline);
+                changes.setDeadline(hash, call.bytes(i), options.deadline);
             }
         }
+        call.emit(KeyEvent.HSET, 1);
+        changes.emit(call);
         out.integer(1);
     }
 

@@ -1,5 +1,6 @@
 package dev.varve.redis;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.redis.geo.Area;
@@ -34,6 +35,7 @@ final class GeoSearch {
 
     private final Call call;
     private final KeyView view;
+    private final KeyEvent event;
     private final @Nullable SortedSet set;
 
     /** Stays at this default only if the set does not exist. */
@@ -81,6 +83,7 @@ final class GeoSearch {
     private GeoSearch(Call call, Form form, boolean mayStore) {
         this.call = call;
         this.view = call.view();
+        this.event = form == Form.OPTIONS ? KeyEvent.GEOSEARCHSTORE : KeyEvent.GEORADIUSSTORE;
         this.destination = form == Form.OPTIONS && mayStore ? 1 : 0;
         this.set = SortedSetCommands.set(call, destination + 1);
         int next = destination + 2;
@@ -203,7 +206,7 @@ final class GeoSearch {
             result.forEach(found -> write(out, found));
             return;
         }
-        Members.store(call, out, destination, KeyType.ZSET, rows -> {
+        Members.store(call, out, destination, KeyType.ZSET, event, rows -> {
             SortedSet target = new SortedSet(rows);
             Consumer<Found> store =
                     found -> target.put(found.name, null, storesDistance ? found.meters / unitMeters : found.score);

@@ -1,5 +1,6 @@
 package dev.varve.redis;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.redis.streams.Group;
 import dev.varve.redis.streams.GroupConsumer;
@@ -102,6 +103,7 @@ final class GroupCommands {
             throw new CommandException("BUSYGROUP Consumer Group name already exists");
         }
         Group.create(stream, call.bytes(3), id, options.entriesRead());
+        call.emit(KeyEvent.XGROUP_CREATE, 2);
         out.ok();
     }
 
@@ -114,6 +116,7 @@ final class GroupCommands {
         StreamId id = call.is(4, "$") ? group.stream().lastId() : StreamArguments.idOrEnd(call, 4, 0);
         group.setPosition(id, options.entriesRead());
         group.save();
+        call.emit(KeyEvent.XGROUP_SETID, 2);
         out.ok();
     }
 
@@ -121,6 +124,7 @@ final class GroupCommands {
         Group group = Group.find(existing(StreamArguments.stream(call, 2)), call.bytes(3));
         if (group != null) {
             group.destroy();
+            call.emit(KeyEvent.XGROUP_DESTROY, 2);
         }
         out.integer(group == null ? 0 : 1);
     }
@@ -131,6 +135,7 @@ final class GroupCommands {
         if (isNew) {
             group.see(call.bytes(4), StreamArguments.nowMillis(call));
             group.save();
+            call.emit(KeyEvent.XGROUP_CREATECONSUMER, 2);
         }
         out.integer(isNew ? 1 : 0);
     }
@@ -157,6 +162,7 @@ final class GroupCommands {
         }
         group.deleteConsumer(call.bytes(4));
         group.save();
+        call.emit(KeyEvent.XGROUP_DELCONSUMER, 2);
         out.integer(pendingCount);
     }
 }

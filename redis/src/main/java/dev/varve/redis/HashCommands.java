@@ -3,6 +3,7 @@ package dev.varve.redis;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.commands.operations.Rows;
@@ -23,7 +24,12 @@ final class HashCommands {
                 .write("hsetnx", 4, Keys.FIRST, HashCommands::hsetnx, DENY_OOM, FAST)
                 .write("hincrby", 4, Keys.FIRST, HashCommands::hincrby, DENY_OOM, FAST)
                 .write("hincrbyfloat", 4, Keys.FIRST, HashCommands::hincrbyfloat, DENY_OOM, FAST)
-                .write("hdel", -3, Keys.FIRST, (call, out) -> Members.remove(call, out, KeyType.HASH), FAST)
+                .write(
+                        "hdel",
+                        -3,
+                        Keys.FIRST,
+                        (call, out) -> Members.remove(call, out, KeyType.HASH, KeyEvent.HDEL),
+                        FAST)
                 .read("hget", 3, Keys.FIRST, (call, out) -> write(out, hash(call), call.bytes(2)), FAST)
                 .read("hmget", -3, Keys.FIRST, HashCommands::hmget, FAST)
                 .read("hexists", 3, Keys.FIRST, (call, out) -> Members.contains(call, out, KeyType.HASH), FAST)
@@ -55,12 +61,14 @@ final class HashCommands {
         for (int i = 2; i < call.size(); i += 2) {
             added += hash.put(call.bytes(i), call.bytes(i + 1)) ? 1 : 0;
         }
+        call.emit(KeyEvent.HSET, 1);
         return added;
     }
 
     private static void hsetnx(Call call, ReplyWriter out) {
         Hash hash = hashOrNew(call);
-        out.integer(!hash.contains(call.bytes(2)) && hash.put(call.bytes(2), call.bytes(3)) ? 1 : 0);
+        boolean isNew = !hash.contains(call.bytes(2)) && hash.put(call.bytes(2), call.bytes(3));
+        out.integer(call.emitIfAny(KeyEvent.HSET, isNew ? 1 : 0));
     }
 
     private static void hincrby(Call call, ReplyWriter out) {
@@ -74,6 +82,7 @@ final class HashCommands {
             throw new CommandException("ERR increment or decrement would overflow");
         }
         hash.update(call.bytes(2), Numbers.text(number + by));
+        call.emit(KeyEvent.HINCRBY, 1);
         out.integer(number + by);
     }
 
@@ -92,6 +101,7 @@ final class HashCommands {
         }
         call.view().spend(sum.length);
         hashOrNew(call).update(call.bytes(2), sum);
+        call.emit(KeyEvent.HINCRBYFLOAT, 1);
         out.bulk(sum);
     }
 

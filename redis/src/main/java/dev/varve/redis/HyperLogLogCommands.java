@@ -3,6 +3,7 @@ package dev.varve.redis;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.Arrays;
 import java.util.Set;
@@ -59,6 +60,7 @@ final class HyperLogLogCommands {
         }
         if (changed) {
             value.replace(call, sketch.encode());
+            call.emit(KeyEvent.PFADD, 1);
         }
         out.integer(changed ? 1 : 0);
     }
@@ -76,6 +78,7 @@ final class HyperLogLogCommands {
                     HyperLogLog.raisesDense(string, element(call, i), true);
                 }
             });
+            call.emit(KeyEvent.PFADD, 1);
         }
         return first < call.size();
     }
@@ -107,6 +110,7 @@ final class HyperLogLogCommands {
         if (refusal != null) {
             throw refusal;
         }
+        call.emitIfAny(KeyEvent.PFADD, changed ? 1 : 0);
         return changed;
     }
 
@@ -120,6 +124,7 @@ final class HyperLogLogCommands {
     private static void pfmerge(Call call, ReplyWriter out) {
         StringValue target = StringValue.read(call, 1);
         target.replace(call, union(call, target, call.size()).encode());
+        call.emit(KeyEvent.PFADD, 1);
         out.ok();
     }
 }

@@ -1,5 +1,6 @@
 package dev.varve.redis;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
@@ -120,10 +121,30 @@ final class KeyCommands {
         if (Arrays.equals(from, to)) {
             throw new CommandException("ERR source and destination objects are the same");
         }
+        Operation.Copy copy = new Operation.Copy(from, to, moves, replaces);
         return new Plan(
-                List.of(new Operation.Copy(from, to, moves, replaces)),
+                List.of(moves ? new Move(copy) : copy),
                 (results, times, out) -> out.integer(results.getFirst().number()), // Also 0 for a missing key.
                 target.number() != arguments.database().number());
+    }
+
+    /** A rename into another database, which has its own events. It travels to the leader as a call. */
+    private record Move(Operation.Copy copy) implements Operation {
+
+        @Override
+        public List<byte[]> keys() {
+            return copy.keys();
+        }
+
+        @Override
+        public List<byte[]> keysWithValue() {
+            return copy.keysWithValue();
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            return copy.apply(view, KeyEvent.MOVE_FROM, KeyEvent.MOVE_TO);
+        }
     }
 
     /** Deletes the keys of one database. */

@@ -7,6 +7,7 @@ import static dev.varve.redis.RedisCommand.Flag.TAKES;
 import static dev.varve.redis.types.End.FIRST;
 import static dev.varve.redis.types.End.LAST;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.ElementList;
@@ -54,7 +55,15 @@ final class ListCommands {
         for (int i = 2; list != null && i < call.size(); i++) {
             list.push(end, call.bytes(i));
         }
-        out.integer(list == null ? 0 : list.size());
+        out.integer(call.emitIfAny(pushed(end), list == null ? 0 : list.size()));
+    }
+
+    private static KeyEvent pushed(End end) {
+        return end == FIRST ? KeyEvent.LPUSH : KeyEvent.RPUSH;
+    }
+
+    private static KeyEvent popped(End end) {
+        return end == FIRST ? KeyEvent.LPOP : KeyEvent.RPOP;
     }
 
     private static void pop(Call call, ReplyWriter out, End end) {
@@ -66,6 +75,7 @@ final class ListCommands {
                 out.nil();
             } else {
                 out.bulk(list.pop(end));
+                call.emit(popped(end), 1);
             }
             return;
         }
@@ -75,6 +85,7 @@ final class ListCommands {
             out.nilArray();
         } else {
             pop(out, list, end, count);
+            call.emitIfAny(popped(end), count);
         }
     }
 
@@ -87,12 +98,19 @@ final class ListCommands {
     }
 
     private static void popOne(Call call, ReplyWriter out, End end) {
-        MultiPop.ofOne(call, end).reply(call, out, KeyType.LIST, 2, rows -> out.bulk(new ElementList(rows).pop(end)));
+        MultiPop.ofOne(call, end)
+                .reply(call, out, KeyType.LIST, popped(end), 2, rows -> out.bulk(new ElementList(rows).pop(end)));
     }
 
     private static void popMany(Call call, ReplyWriter out, boolean hasTimeout) {
         MultiPop pop = MultiPop.parse(call, hasTimeout, "LEFT", "RIGHT");
-        pop.reply(call, out, KeyType.LIST, 2, rows -> pop(out, new ElementList(rows), pop.end(), pop.count()));
+        pop.reply(
+                call,
+                out,
+                KeyType.LIST,
+                popped(pop.end()),
+                2,
+                rows -> pop(out, new ElementList(rows), pop.end(), pop.count()));
     }
 
     private static void lmove(Call call, ReplyWriter out) {
@@ -117,6 +135,8 @@ final class ListCommands {
         ElementList target = Arrays.equals(call.bytes(1), call.bytes(2)) ? source : listOrNew(call, 2);
         byte[] element = source.pop(from);
         target.push(to, element);
+        call.emit(pushed(to), 2);
+        call.emit(popped(from), 1);
         out.bulk(element);
     }
 
@@ -133,6 +153,7 @@ final class ListCommands {
             throw new CommandException("ERR index out of range");
         }
         list.set(index, call.bytes(3));
+        call.emit(KeyEvent.LSET, 1);
         out.ok();
     }
 
@@ -157,7 +178,8 @@ final class ListCommands {
         if (list == null) {
             out.integer(0);
         } else {
-            out.integer(list.insert(call.bytes(3), side, call.bytes(4)) ? list.size() : -1);
+            out.integer(call.emitIfAny(
+                    KeyEvent.LINSERT, list.insert(call.bytes(3), side, call.bytes(4)) ? list.size() : -1));
         }
     }
 
@@ -165,7 +187,8 @@ final class ListCommands {
         long count = Counts.signed(call, 2);
         ElementList list = list(call, 1);
         long countMax = count == 0 ? Long.MAX_VALUE : Math.abs(count);
-        out.integer(list == null ? 0 : list.remove(count < 0 ? LAST : FIRST, call.bytes(3), countMax));
+        long removed = list == null ? 0 : list.remove(count < 0 ? LAST : FIRST, call.bytes(3), countMax);
+        out.integer(call.emitIfAny(KeyEvent.LREM, removed));
     }
 
     private static void ltrim(Call call, ReplyWriter out) {
@@ -179,6 +202,7 @@ final class ListCommands {
             } else {
                 list.trim(first, first + count - 1);
             }
+            call.emit(KeyEvent.LTRIM, 1);
         }
         out.ok();
     }

@@ -1,5 +1,6 @@
 package dev.varve.redis;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.NamedCollection;
@@ -30,13 +31,13 @@ final class Members {
     }
 
     /** Carries out {@code HDEL}, {@code SREM} or {@code ZREM}. */
-    static void remove(Call call, ReplyWriter out, KeyType type) {
+    static void remove(Call call, ReplyWriter out, KeyType type, KeyEvent event) {
         NamedCollection members = of(call, 1, type);
         int removed = 0;
         for (int i = 2; members != null && i < call.size(); i++) {
             removed += members.remove(call.bytes(i)) ? 1 : 0;
         }
-        out.integer(removed);
+        out.integer(call.emitIfAny(event, removed));
     }
 
     /**
@@ -44,13 +45,24 @@ final class Members {
      *
      * @param fill adds the result to an empty collection, and returns its size. It may read the former rows of the key
      */
-    static void store(Call call, ReplyWriter out, int index, KeyType type, ToLongFunction<Rows> fill) {
-        out.integer(fill.applyAsLong(call.view().create(call.key(index), type)));
+    static void store(Call call, ReplyWriter out, int index, KeyType type, KeyEvent event, ToLongFunction<Rows> fill) {
+        boolean existed = call.view().hasEvents() && call.view().find(call.key(index)) != null;
+        long size = fill.applyAsLong(call.view().create(call.key(index), type));
+        if (size > 0 || existed) {
+            call.emit(size > 0 ? event : KeyEvent.DEL, index);
+        }
+        out.integer(size);
     }
 
     /** Replaces the first key by the result of a combination. */
     static void store(Call call, ReplyWriter out, KeyType type, SetAlgebra algebra, SetAlgebra.Kind kind) {
-        store(call, out, 1, type, rows -> {
+        boolean isSet = type == KeyType.SET;
+        KeyEvent event = switch (kind) {
+            case UNION -> isSet ? KeyEvent.SUNIONSTORE : KeyEvent.ZUNIONSTORE;
+            case INTERSECTION -> isSet ? KeyEvent.SINTERSTORE : KeyEvent.ZINTERSTORE;
+            case DIFFERENCE -> isSet ? KeyEvent.SDIFFSTORE : KeyEvent.ZDIFFSTORE;
+        };
+        store(call, out, 1, type, event, rows -> {
             NamedCollection members = NamedCollection.of(rows);
             algebra.store(kind, members);
             return members.size();

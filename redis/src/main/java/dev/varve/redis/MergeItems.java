@@ -1,6 +1,7 @@
 package dev.varve.redis;
 
 import dev.varve.commands.CommandRights;
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.KeyType;
@@ -69,8 +70,9 @@ public record MergeItems(byte[] key, KeyType type, boolean isFirst, long timeToL
                             + e.reply().replaceFirst("^ERR ", ""));
         }
         if (present == null && timeToLiveMicros > 0) {
-            var _ = new Expire(key, Expiry.in(timeToLiveMicros), Expire.Deadlines.ALWAYS, null).apply(view);
+            var _ = Expiry.in(timeToLiveMicros).applyTo(view, key);
         }
+        view.emit(KeyEvent.RESTORE, key);
         return Result.of(true);
     }
 

@@ -1,5 +1,6 @@
 package dev.varve.redis;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.End;
@@ -64,13 +65,14 @@ record MultiPop(int firstKey, int endOfKeys, End end, long count) {
      * @param length of that array
      * @param pop pops from the key, and writes the rest of the array
      */
-    void reply(Call call, ReplyWriter out, KeyType type, int length, Consumer<Rows> pop) {
+    void reply(Call call, ReplyWriter out, KeyType type, KeyEvent event, int length, Consumer<Rows> pop) {
         for (int i = firstKey; i < endOfKeys; i++) {
             Rows rows = call.rows(i, type);
             if (rows != null) {
                 out.array(length);
                 out.bulk(call.bytes(i));
                 pop.accept(rows);
+                call.emit(event, i);
                 return;
             }
         }

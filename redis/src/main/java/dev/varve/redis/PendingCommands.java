@@ -159,7 +159,7 @@ final class PendingCommands {
         ClaimOptions options = new ClaimOptions(call, 5 + ids.size(), now);
 
         group.setPosition(group.lastDelivered().atLeast(options.lastId), group.entriesRead());
-        GroupConsumer consumer = group.see(call.bytes(3), now);
+        GroupConsumer consumer = StreamArguments.see(call, 1, group, 3, now);
         Gathered<StreamId> claimed = new Gathered<>(call.view());
         for (StreamId id : ids) {
             Pending pending = group.pending(id);
@@ -234,7 +234,7 @@ final class PendingCommands {
             return true;
         });
 
-        GroupConsumer consumer = group.see(call.bytes(3), now);
+        GroupConsumer consumer = StreamArguments.see(call, 1, group, 3, now);
         Gathered<StreamId> claimed = new Gathered<>(call.view());
         idle.drain(pending -> {
             group.assign(pending.id(), pending, consumer, now, pending.deliveries() + (justId ? 0 : 1));

@@ -1,6 +1,7 @@
 package dev.varve.redis;
 
 import dev.varve.commands.CommandRights;
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.KeyType;
@@ -49,8 +50,9 @@ public record PutItems(byte[] key, KeyType type, boolean replaces, long timeToLi
         }
         rows.setFields(rows.fields()); // The key gets a new revision, also if it had all items.
         if (timeToLiveMicros > 0) {
-            var _ = new Expire(key, Expiry.in(timeToLiveMicros), Expire.Deadlines.ALWAYS, null).apply(view);
+            var _ = Expiry.in(timeToLiveMicros).applyTo(view, key);
         }
+        view.emit(KeyEvent.RESTORE, key);
         return Result.of(true);
     }
 

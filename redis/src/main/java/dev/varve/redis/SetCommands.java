@@ -7,6 +7,7 @@ import static dev.varve.redis.SetAlgebra.Kind.DIFFERENCE;
 import static dev.varve.redis.SetAlgebra.Kind.INTERSECTION;
 import static dev.varve.redis.SetAlgebra.Kind.UNION;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Numbers;
@@ -32,7 +33,12 @@ final class SetCommands {
         Keys storing = Keys.ALL.changingFirst();
         return new Family("set", ClusterLevel.REDIS)
                 .write("sadd", -3, Keys.FIRST, SetCommands::sadd, DENY_OOM, FAST)
-                .write("srem", -3, Keys.FIRST, (call, out) -> Members.remove(call, out, KeyType.SET), FAST)
+                .write(
+                        "srem",
+                        -3,
+                        Keys.FIRST,
+                        (call, out) -> Members.remove(call, out, KeyType.SET, KeyEvent.SREM),
+                        FAST)
                 .write("smove", 4, Keys.FIRST_TWO, SetCommands::smove, FAST)
                 .write("spop", -2, Keys.FIRST, SetCommands::spop, FAST, TAKES)
                 .read("scard", 2, Keys.FIRST, (call, out) -> Members.size(call, out, KeyType.SET), FAST)
@@ -56,7 +62,7 @@ final class SetCommands {
         for (int i = 2; i < call.size(); i++) {
             added += set.add(call.bytes(i)) ? 1 : 0;
         }
-        out.integer(added);
+        out.integer(call.emitIfAny(KeyEvent.SADD, added));
     }
 
     private static void smove(Call call, ReplyWriter out) {
@@ -70,7 +76,10 @@ final class SetCommands {
         boolean found = source.contains(member);
         if (found && !Arrays.equals(call.bytes(1), call.bytes(2))) {
             source.remove(member);
-            new MemberSet(call.rowsOrNew(2, KeyType.SET)).add(member);
+            call.emit(KeyEvent.SREM, 1);
+            if (new MemberSet(call.rowsOrNew(2, KeyType.SET)).add(member)) {
+                call.emit(KeyEvent.SADD, 2);
+            }
         }
         out.integer(found ? 1 : 0);
     }
@@ -82,6 +91,7 @@ final class SetCommands {
         long count = call.size() == 3 ? Counts.positive(call, 2) : 1;
         NamedCollection set = set(call, 1);
         List<byte[]> popped = set == null ? List.of() : pop(call, set, count);
+        call.emitIfAny(KeyEvent.SPOP, popped.size());
         if (call.size() == 3) {
             write(out, popped);
         } else if (popped.isEmpty()) {

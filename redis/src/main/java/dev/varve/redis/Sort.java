@@ -2,6 +2,7 @@ package dev.varve.redis;
 
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Rows;
@@ -115,7 +116,7 @@ final class Sort {
             }
         }
         if (destination > 0) {
-            Members.store(call, out, destination, KeyType.LIST, rows -> {
+            Members.store(call, out, destination, KeyType.LIST, KeyEvent.SORTSTORE, rows -> {
                 ElementList list = new ElementList(rows);
                 result.forEach(value -> list.push(End.LAST, value == null ? EMPTY : value));
                 return list.size();

@@ -7,6 +7,7 @@ import static dev.varve.redis.RedisCommand.Flag.TAKES;
 import static dev.varve.redis.types.End.FIRST;
 import static dev.varve.redis.types.End.LAST;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.End;
@@ -40,7 +41,12 @@ final class SortedSetCommands {
         return new Family("sortedset", ClusterLevel.REDIS)
                 .write("zadd", -4, Keys.FIRST, (call, out) -> add(call, out, false), DENY_OOM, FAST)
                 .write("zincrby", 4, Keys.FIRST, (call, out) -> add(call, out, true), DENY_OOM, FAST)
-                .write("zrem", -3, Keys.FIRST, (call, out) -> Members.remove(call, out, KeyType.ZSET), FAST)
+                .write(
+                        "zrem",
+                        -3,
+                        Keys.FIRST,
+                        (call, out) -> Members.remove(call, out, KeyType.ZSET, KeyEvent.ZREM),
+                        FAST)
                 .write("zpopmin", -2, Keys.FIRST, (call, out) -> pop(call, out, FIRST), FAST, TAKES)
                 .write("zpopmax", -2, Keys.FIRST, (call, out) -> pop(call, out, LAST), FAST, TAKES)
                 .write("bzpopmin", -3, waited, (call, out) -> popOne(call, out, FIRST), BLOCKING, FAST, TAKES)
@@ -67,6 +73,7 @@ final class SortedSetCommands {
         SortedSet set = options.contains(Option.XX) ? set(call, 1) : new SortedSet(call.rowsOrNew(1, KeyType.ZSET));
         Double accepted = null;
         int counted = 0;
+        int changed = 0;
         for (int i = 0; set != null && i < scores.length; i++) {
             byte[] name = call.bytes(first + 2 * i + 1);
             Double present = set.score(name);
@@ -75,8 +82,10 @@ final class SortedSetCommands {
                 set.put(name, present, accepted);
                 boolean changes = present != null && present.doubleValue() != accepted.doubleValue();
                 counted += present == null || (changes && options.contains(Option.CH)) ? 1 : 0;
+                changed += present == null || changes ? 1 : 0;
             }
         }
+        call.emitIfAny(options.contains(Option.INCR) ? KeyEvent.ZINCR : KeyEvent.ZADD, changed);
         if (options.contains(Option.INCR)) {
             write(out, accepted);
         } else {
@@ -143,6 +152,7 @@ final class SortedSetCommands {
         long count = call.size() == 3 ? Counts.positive(call, 2) : 1;
         SortedSet set = set(call, 1);
         List<Scored> popped = set == null ? List.of() : pop(call, set, end, count);
+        call.emitIfAny(event(end), popped.size());
         if (call.size() == 3 || popped.isEmpty()) {
             Scored.write(out, popped, true);
         } else {
@@ -151,12 +161,17 @@ final class SortedSetCommands {
         }
     }
 
+    private static KeyEvent event(End popped) {
+        return popped == FIRST ? KeyEvent.ZPOPMIN : KeyEvent.ZPOPMAX;
+    }
+
     private static void popOne(Call call, ReplyWriter out, End end) {
         MultiPop.ofOne(call, end)
                 .reply(
                         call,
                         out,
                         KeyType.ZSET,
+                        event(end),
                         3,
                         rows -> write(
                                 out, pop(call, new SortedSet(rows), end, 1).getFirst()));
@@ -164,7 +179,7 @@ final class SortedSetCommands {
 
     private static void popMany(Call call, ReplyWriter out, boolean hasTimeout) {
         MultiPop pop = MultiPop.parse(call, hasTimeout, "MIN", "MAX");
-        pop.reply(call, out, KeyType.ZSET, 2, rows -> {
+        pop.reply(call, out, KeyType.ZSET, event(pop.end()), 2, rows -> {
             List<Scored> popped = pop(call, new SortedSet(rows), pop.end(), pop.count());
             out.array(popped.size());
             for (Scored member : popped) {

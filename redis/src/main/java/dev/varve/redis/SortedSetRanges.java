@@ -5,6 +5,7 @@ import static dev.varve.redis.RedisCommand.Flag.FAST;
 import static dev.varve.redis.types.End.FIRST;
 import static dev.varve.redis.types.End.LAST;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.types.End;
@@ -108,7 +109,7 @@ final class SortedSetRanges {
 
     private static void zrangestore(Call call, ReplyWriter out) {
         Consumer<Rows.Visitor> selection = select(call, 2, Query.parse(call, 2, null, null));
-        Members.store(call, out, 1, KeyType.ZSET, rows -> {
+        Members.store(call, out, 1, KeyType.ZSET, KeyEvent.ZRANGESTORE, rows -> {
             SortedSet target = new SortedSet(rows);
             selection.accept(row -> {
                 target.put(SortedSet.nameOf(row), null, SortedSet.score(row));
@@ -152,18 +153,20 @@ final class SortedSetRanges {
         } else if (set != null && count > 0) {
             set.remove(FIRST, ranks.first(set.size()), count);
         }
-        out.integer(count);
+        out.integer(call.emitIfAny(KeyEvent.ZREMRANGEBYRANK, count));
     }
 
     private static void remove(Call call, ReplyWriter out, By by) {
         Range range = range(by, call.bytes(2), call.bytes(3));
         SortedSet set = SortedSetCommands.set(call, 1);
+        long count;
         if (set != null && set.isCoveredBy(range)) {
-            out.integer(set.size());
+            count = set.size();
             call.view().delete(call.key(1));
         } else {
-            out.integer(set == null ? 0 : set.remove(range));
+            count = set == null ? 0 : set.remove(range);
         }
+        out.integer(call.emitIfAny(by == By.SCORE ? KeyEvent.ZREMRANGEBYSCORE : KeyEvent.ZREMRANGEBYLEX, count));
     }
 
     private static Range range(By by, byte[] min, byte[] max) {

@@ -1,9 +1,11 @@
 package dev.varve.redis;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.streams.Group;
+import dev.varve.redis.streams.GroupConsumer;
 import dev.varve.redis.streams.Stream;
 import dev.varve.redis.streams.StreamId;
 import java.util.ArrayList;
@@ -26,6 +28,14 @@ final class StreamArguments {
     static @Nullable Group group(Call call, int keyIndex, int groupIndex) {
         Stream stream = stream(call, keyIndex);
         return stream == null ? null : Group.find(stream, call.bytes(groupIndex));
+    }
+
+    /** Notes that the consumer which an argument names was seen now, and creates it if it is missing. */
+    static GroupConsumer see(Call call, int keyIndex, Group group, int consumerIndex, long nowMillis) {
+        if (call.view().hasEvents() && group.consumer(call.bytes(consumerIndex)) == null) {
+            call.emit(KeyEvent.XGROUP_CREATECONSUMER, keyIndex);
+        }
+        return group.see(call.bytes(consumerIndex), nowMillis);
     }
 
     /** Returns the group that the first two arguments name. */

@@ -5,6 +5,7 @@ import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
 import static dev.varve.redis.RedisCommand.Flag.TAKES;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.redis.streams.Entry;
 import dev.varve.redis.streams.Stream;
@@ -85,7 +86,8 @@ final class StreamCommands {
             stream = new Stream(call.view().create(call.key(1), KeyType.STREAM));
         }
         stream.append(id, value);
-        trim.apply(stream);
+        call.emit(KeyEvent.XADD, 1);
+        call.emitIfAny(KeyEvent.XTRIM, trim.apply(stream));
         stream.saveTrimHint();
         out.bulk(id.text());
     }
@@ -162,7 +164,7 @@ final class StreamCommands {
 
     private static void xdel(Call call, ReplyWriter out) {
         Stream stream = StreamArguments.stream(call, 1);
-        out.integer(stream == null ? 0 : stream.delete(StreamArguments.ids(call, 2)));
+        out.integer(stream == null ? 0 : call.emitIfAny(KeyEvent.XDEL, stream.delete(StreamArguments.ids(call, 2))));
     }
 
     private static void xtrim(Call call, ReplyWriter out) {
@@ -176,7 +178,7 @@ final class StreamCommands {
         }
         trim.check(true);
         Stream stream = StreamArguments.stream(call, 1);
-        out.integer(stream == null ? 0 : trim.apply(stream));
+        out.integer(stream == null ? 0 : call.emitIfAny(KeyEvent.XTRIM, trim.apply(stream)));
     }
 
     private static void xsetid(Call call, ReplyWriter out) {
@@ -211,6 +213,7 @@ final class StreamCommands {
                 id,
                 maxDeleted.equals(StreamId.MIN) ? stream.maxDeletedId() : maxDeleted,
                 added < 0 ? stream.entriesAdded() : added);
+        call.emit(KeyEvent.XSETID, 1);
         out.ok();
     }
 

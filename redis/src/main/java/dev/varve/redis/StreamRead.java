@@ -269,7 +269,7 @@ public final class StreamRead {
     private void readGroup(Call call, int key, StreamId id, Gathered<Delivery> entries) {
         Group group = Objects.requireNonNull(StreamArguments.group(call, key, groupIndex));
         long now = StreamArguments.nowMillis(call);
-        GroupConsumer consumer = group.see(call.bytes(groupIndex + 1), now);
+        GroupConsumer consumer = StreamArguments.see(call, key, group, groupIndex + 1, now);
         if (!id.equals(NEW)) {
             deliverAgain(call, group, consumer, id, entries);
         } else if (group.hasNewEntries() && deliverableBytes > 0) {

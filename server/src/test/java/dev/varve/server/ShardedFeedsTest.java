@@ -457,6 +457,32 @@ class ShardedFeedsTest {
                 .containsExactlyInAnyOrder("b-session", "z-session");
     }
 
+    @Test
+    @Order(100) // The last one, since the setting stays.
+    void keyspaceEventsReachANodeWithoutAReplicaAlsoDuringElections() throws IOException {
+        requireShards();
+        String node = cluster.without(HIGH);
+        RedisSocket client = redis(node);
+        assertThat(call(client, "CONFIG SET notify-keyspace-events KA")).isEqualTo("+OK");
+        assertThat(call(client, "CONFIG GET notify-keyspace-events")).endsWith(" AK");
+        RedisSocket ofKeys = subscriber(node, "PSUBSCRIBE __keyspace@0__:z-event*");
+        RedisSocket all = subscriber(node, "PSUBSCRIBE _*:z-event");
+
+        for (String leader : cluster.nodesOf(HIGH)) {
+            cluster.transfer(HIGH, leader);
+            for (String line : List.of("MSET b-event 1 z-event 1", "INCR z-event", "RENAME z-event b-event")) {
+                assertThat(call(client, line)).doesNotStartWith("-");
+            }
+        }
+        call(client, "SET z-event 1 PX 20");
+
+        for (RedisSocket subscriber : List.of(ofKeys, all)) {
+            for (String event : ("set incrby rename_from ".repeat(3) + "set expire expired").split(" ", -1)) {
+                assertThat(subscriber.reply()).endsWith(" " + event);
+            }
+        }
+    }
+
     private long revision(int shard) {
         return Objects.requireNonNull(cluster.host(cluster.leader(shard)).replica(shard))
                 .store()

@@ -56,6 +56,8 @@ final class BatchEncoder {
         }
         boolean distinct = mutations.size() == 1 || (collections != null && collections.isDistinct());
         List<Mutation> effective = distinct ? mutations : effective(mutations);
+        boolean listsEvents = collections != null && collections.listsEvents();
+        bytes += CollectionChanges.eventBytes(batch);
         FrameEncoder frames = new FrameEncoder((int) Math.min(bytes, Integer.MAX_VALUE - 16));
         boolean first = true;
         for (int i = 0; i < effective.size(); i++) {
@@ -69,7 +71,7 @@ final class BatchEncoder {
                             put.value(),
                             put.deadlineMicros(),
                             CollectionChanges.isHead(batch, put));
-                case Mutation.Delete delete -> frames.add(FrameKind.DELETE, first, Frames.USER, delete.key(), NOTHING);
+                case Mutation.Delete delete -> frames.delete(delete.key(), 0, listsEvents);
                 case Mutation.DeleteRange delete -> add(frames, first, delete.range());
             }
             first = false;
@@ -86,7 +88,7 @@ final class BatchEncoder {
     /** See {@link CollectionChanges#limitedBytes}. */
     static long limitedBytes(WriteBatch batch) {
         CollectionChanges collections = batch.collections();
-        if (batch.size() <= 1 && (collections == null || collections.isEmpty())) {
+        if (batch.size() <= 1 && (collections == null || collections.size() == 0)) {
             return 0;
         }
         long bytes = collections == null ? 0 : collections.sizeBytes();

@@ -227,12 +227,20 @@ public final class Changes implements AutoCloseable {
     }
 
     private void show(FrameCursor frame, WriteVisitor visitor) {
-        if (frame.kind() == FrameKind.MESSAGE) {
+        if (frame.kind() == FrameKind.MESSAGE && frame.keyspace() == Frames.EVENTS) {
+            visitor.event(frame.key(), frame::value);
+        } else if (frame.kind() == FrameKind.MESSAGE) {
             visitor.message(frame.key(), frame.keyspace() == Frames.SHARDED_CHANNELS, frame::value);
         } else if (frame.keyspace() == Frames.USER) {
             switch (frame.kind()) {
                 case FrameKind.PUT -> visitor.put(frame.key(), frame.hasAttributes(), frame::value);
-                case FrameKind.DELETE -> visitor.delete(frame.key(), frame.deadlineMicros() != 0);
+                case FrameKind.DELETE -> {
+                    if (frame.valueLength() == 0) {
+                        visitor.delete(frame.key(), frame.deadlineMicros() != 0);
+                    } else {
+                        visitor.listedDelete(frame.key(), frame.deadlineMicros() != 0);
+                    }
+                }
                 case FrameKind.RANGE_DELETE ->
                     visitor.deleteRange(new KeyRange(
                             frame.keyLength() == 0 ? null : frame.key(),

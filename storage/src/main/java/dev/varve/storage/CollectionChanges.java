@@ -32,10 +32,13 @@ public final class CollectionChanges {
     private final Set<Mutation> heads = Collections.newSetFromMap(new IdentityHashMap<>(2));
     private final NavigableMap<byte[], Frame> rows = new TreeMap<>(Arrays::compareUnsigned);
 
-    /** Range deletes of rows, and messages. */
+    /** Range deletes of rows, messages and events. */
     private final List<Frame> others = new ArrayList<>(0);
 
     private long sizeBytes;
+    private int events;
+    private long eventBytes;
+    private boolean listsEvents;
     private boolean shrinks;
     private boolean distinct;
 
@@ -115,6 +118,26 @@ public final class CollectionChanges {
         add(new Frame(FrameKind.MESSAGE, sharded ? Frames.SHARDED_CHANNELS : Frames.CHANNELS, channel, message));
     }
 
+    /** Adds a keyspace event, in order with the messages. It does not count against the limit for a batch. */
+    public void emit(byte[] key, byte[] event) {
+        limit("the key", key, FRAME_KEY_BYTES_MAX);
+        Frame frame = new Frame(FrameKind.MESSAGE, Frames.EVENTS, key, event);
+        others.add(frame);
+        events++;
+        eventBytes += frame.sizeBytes();
+    }
+
+    /** Says that the write has all its keyspace events, so that readers derive none from its deletes. */
+    public void markListingEvents() {
+        listsEvents = true;
+    }
+
+    /** Returns the size of the events of a batch. */
+    public static long eventBytes(WriteBatch batch) {
+        CollectionChanges changes = batch.collections();
+        return changes == null ? 0 : changes.eventBytes;
+    }
+
     /**
      * Marks the write as one that removes members and adds none. On a full disk it may then use half of the reserve for
      * deletes, although it puts heads.
@@ -182,11 +205,15 @@ public final class CollectionChanges {
 
     /** The number of changes of rows, and of messages. */
     int size() {
-        return rows.size() + others.size();
+        return rows.size() + others.size() - events;
     }
 
     boolean isEmpty() {
-        return size() == 0;
+        return size() + events == 0;
+    }
+
+    boolean listsEvents() {
+        return listsEvents;
     }
 
     boolean isDistinct() {
@@ -207,7 +234,7 @@ public final class CollectionChanges {
 
     boolean putsOrPublishes() {
         return rows.values().stream().anyMatch(frame -> frame.kind == FrameKind.PUT)
-                || others.stream().anyMatch(frame -> frame.kind == FrameKind.MESSAGE);
+                || others.stream().anyMatch(frame -> FrameKind.addsData(frame.kind, frame.keyspace));
     }
 
     /** Adds the frames of rows and messages to a client write. */

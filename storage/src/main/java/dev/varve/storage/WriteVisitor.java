@@ -36,6 +36,14 @@ public interface WriteVisitor {
     /** A key was deleted, whether it existed or not; {@code expired} if that was because of its deadline. */
     void delete(byte[] key, boolean expired);
 
+    /** Like {@link #delete}, in a write that lists its {@linkplain #event events}. */
+    default void listedDelete(byte[] key, boolean expired) {
+        delete(key, expired);
+    }
+
+    /** The write lists a keyspace event of a key. */
+    default void event(byte[] key, Supplier<byte[]> event) {}
+
     /** Every key of a range was deleted. The keys that the same write puts are not. */
     void deleteRange(KeyRange range);
 

@@ -354,6 +354,7 @@ public final class InspectCommand implements Callable<Integer> {
             case Frames.ROWS -> row(key);
             case Frames.CHANNELS -> "channel " + Keys.show(key);
             case Frames.SHARDED_CHANNELS -> "sharded channel " + Keys.show(key);
+            case Frames.EVENTS -> "event of " + Keys.show(key);
             default -> "keyspace " + keyspace + " " + Keys.show(key);
         };
     }

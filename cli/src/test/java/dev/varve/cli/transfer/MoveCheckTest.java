@@ -51,7 +51,7 @@ class MoveCheckTest extends RedisFixture {
 
         send(redis, "SWAPDB 8 9", "SETRANGE big 9000000 x", "SADD " + "k".repeat(5000) + " a", "SET  empty");
         send(redis, "CONFIG SET maxmemory 1gb", "CONFIG SET maxmemory-policy allkeys-lru");
-        send(redis, "CONFIG SET notify-keyspace-events KEA", "SELECT 17", "SET far 1");
+        send(redis, "CONFIG SET notify-keyspace-events KEAm", "SELECT 17", "SET far 1");
         assertThat(check(ExitCode.FAILED, url))
                 .containsExactlyInAnyOrder(
                         "error command",

@@ -49,6 +49,15 @@ public record Expiry(Kind kind, long micros) {
         return new Expiry(Kind.AT, wallMicros);
     }
 
+    /** Gives a key this deadline if it exists, without an event. Returns whether it exists afterwards. */
+    public boolean applyTo(KeyView view, byte[] key) {
+        StoredValue present = view.find(key);
+        if (present != null) {
+            view.setDeadline(key, deadline(present.deadlineMicros(), view.times()));
+        }
+        return view.find(key) != null;
+    }
+
     /**
      * Returns the new deadline in cluster time, or 0 for none.
      *

@@ -1,5 +1,6 @@
 package dev.varve.commands.operations;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import java.util.function.Consumer;
@@ -120,6 +121,18 @@ public interface KeyView {
 
     /** Adds a message for the subscribers of a channel to the write. */
     void publish(byte[] channel, byte[] message, boolean sharded);
+
+    /** Returns whether {@link #emit} can have an effect, so that work which only serves events is worth doing. */
+    default boolean hasEvents() {
+        return false;
+    }
+
+    /**
+     * Adds a keyspace event to the write, if its class is on. Call it after the change, and before another key is
+     * created. The view adds {@code new} for a key that was created, and {@code del} for one that has lost its last
+     * member.
+     */
+    default void emit(KeyEvent event, byte[] key) {}
 
     /** Counts work that the view does not see. A step takes about as long as a read from memory. */
     void spend(int steps);

@@ -1,5 +1,6 @@
 package dev.varve.commands.operations;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.Result.Failure;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.storage.KeyRange;
@@ -242,8 +243,19 @@ public interface Operation {
             boolean holds = only.holds(present, expected);
             if (holds) {
                 view.put(key, value, expiry.deadline(present == null ? 0 : present.deadlineMicros(), view.times()));
+                emit(view);
             }
             return new Result(null, holds ? 1 : 0, present == null || !returnsOld ? null : present.bytes());
+        }
+
+        private void emit(KeyView view) {
+            view.emit(KeyEvent.SET, key);
+            if (view.hasEvents() && expiry.kind() != Expiry.Kind.NEVER && expiry.kind() != Expiry.Kind.KEEP) {
+                view.emit(KeyEvent.EXPIRE, key);
+                if (view.find(key) == null) {
+                    view.emit(KeyEvent.EXPIRED, key);
+                }
+            }
         }
 
         @Override
@@ -272,6 +284,7 @@ public interface Operation {
             }
             for (int i = 0; i < keys.size(); i++) {
                 view.put(keys.get(i), values.get(i), 0);
+                view.emit(KeyEvent.SET, keys.get(i));
             }
             return Result.of(true);
         }
@@ -291,7 +304,7 @@ public interface Operation {
                 return Result.wrongType(present.type());
             }
             int length = present == null ? 0 : present.length();
-            return WriteAt.write(view, key, length, length, suffix);
+            return WriteAt.write(view, key, length, length, suffix, KeyEvent.APPEND);
         }
 
         @Override
@@ -312,7 +325,7 @@ public interface Operation {
                 return Result.wrongType(present.type());
             }
             int length = present == null ? 0 : present.length();
-            return bytes.length == 0 ? Result.of(length) : write(view, key, length, offset, bytes);
+            return bytes.length == 0 ? Result.of(length) : write(view, key, length, offset, bytes, KeyEvent.SETRANGE);
         }
 
         @Override
@@ -320,12 +333,13 @@ public interface Operation {
             return bytes.length;
         }
 
-        private static Result write(KeyView view, byte[] key, int length, long offset, byte[] bytes) {
+        private static Result write(KeyView view, byte[] key, int length, long offset, byte[] bytes, KeyEvent event) {
             if (offset > view.limits().valueBytesMax() - bytes.length) {
                 return Result.of(Failure.TOO_LARGE);
             }
             int end = (int) offset + bytes.length;
             view.edit(key, end, value -> System.arraycopy(bytes, 0, value, (int) offset, bytes.length));
+            view.emit(event, key);
             return Result.of(Math.max(length, end));
         }
     }
@@ -347,6 +361,7 @@ public interface Operation {
                 return Result.of(Failure.OUT_OF_RANGE);
             }
             view.put(key, Numbers.text(sum), present == null ? 0 : present.deadlineMicros());
+            view.emit(KeyEvent.INCRBY, key);
             return Result.of(sum);
         }
     }
@@ -370,6 +385,7 @@ public interface Operation {
                 return Result.of(Failure.OUT_OF_RANGE);
             }
             view.put(key, sum, present == null ? 0 : present.deadlineMicros());
+            view.emit(KeyEvent.INCRBYFLOAT, key);
             return new Result(null, 0, sum);
         }
     }
@@ -402,6 +418,7 @@ public interface Operation {
                 return Result.of(false);
             }
             view.delete(key);
+            view.emit(KeyEvent.DEL, key);
             return new Result(null, 1, returnsValue ? present.bytes() : null, present.type());
         }
     }
@@ -487,6 +504,9 @@ public interface Operation {
                 return Result.of(false);
             }
             view.setDeadline(key, next);
+            if (view.hasEvents()) {
+                view.emit(next == 0 ? KeyEvent.PERSIST : view.find(key) == null ? KeyEvent.DEL : KeyEvent.EXPIRE, key);
+            }
             return Result.of(true);
         }
     }
@@ -516,6 +536,11 @@ public interface Operation {
 
         @Override
         public Result apply(KeyView view) {
+            return apply(view, KeyEvent.RENAME_FROM, moves ? KeyEvent.RENAME_TO : KeyEvent.COPY_TO);
+        }
+
+        /** Applies the operation with these events for its keys. The first key has one only if it moves. */
+        public Result apply(KeyView view, KeyEvent ofFrom, KeyEvent ofTo) {
             if (view.find(from) == null) {
                 return moves ? Result.of(Failure.NO_SUCH_KEY) : Result.of(false);
             }
@@ -524,9 +549,13 @@ public interface Operation {
             }
             if (!Arrays.equals(from, to)) {
                 view.copyKey(from, to);
+                view.emit(KeyEvent.NEW, to); // Also if it replaces a key.
                 if (moves) {
                     view.delete(from);
+                    view.emit(ofFrom, from);
+                    view.emit(KeyEvent.DEL_OF_SOURCE, from);
                 }
+                view.emit(ofTo, to);
             }
             return Result.of(true);
         }

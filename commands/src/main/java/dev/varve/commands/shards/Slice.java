@@ -4,7 +4,6 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
-import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.SpaceClaim;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -39,10 +38,7 @@ public record Slice(byte[] frames, boolean shrinks) {
     /** Returns how much of the reserve for deletes the changes may use. */
     public SpaceClaim claim() {
         boolean[] puts = {false};
-        forEach(
-                ByteBuffer.wrap(frames),
-                frame -> puts[0] |= frame.kind() == FrameKind.MESSAGE
-                        || (frame.kind() == FrameKind.PUT && frame.keyspace() != Frames.SYSTEM));
+        forEach(ByteBuffer.wrap(frames), frame -> puts[0] |= FrameKind.addsData(frame.kind(), frame.keyspace()));
         return SpaceClaim.of(puts[0], shrinks);
     }
 

@@ -1,10 +1,11 @@
 package dev.varve.commands.users;
 
+import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.functions.LibraryChange;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
 
-/** A change of a user or of the libraries, which the leader decides. Its byte arrays must not be modified. */
+/** A change of a user, the libraries or a setting, which the leader decides. Nobody may modify its arrays. */
 public sealed interface UserChange {
 
     /** Returns the name of the user. */
@@ -21,7 +22,7 @@ public sealed interface UserChange {
                         && (put.disabled() || !put.rights().contains(Right.ALL));
             case AddSecret add -> add.lifetimeMicros() != 0;
             case Found _ -> true;
-            case Remove _, RemoveSecret _, OfLibraries _ -> false;
+            case Remove _, RemoveSecret _, OfLibraries _, OfEvents _ -> false;
         };
         return needed ? ClusterLevel.USERS : 0;
     }
@@ -55,6 +56,20 @@ public sealed interface UserChange {
 
     /** Changes the libraries of Redis functions, and no user. */
     record OfLibraries(LibraryChange change) implements UserChange {
+
+        @Override
+        public String name() {
+            return "";
+        }
+
+        @Override
+        public int level() {
+            return ClusterLevel.MORE_REDIS;
+        }
+    }
+
+    /** Changes the setting for keyspace events, and no user. */
+    record OfEvents(EventSetting setting) implements UserChange {
 
         @Override
         public String name() {

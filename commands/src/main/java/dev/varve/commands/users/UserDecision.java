@@ -1,5 +1,7 @@
 package dev.varve.commands.users;
 
+import dev.varve.commands.SystemRows;
+import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.functions.LibraryChange;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
@@ -15,14 +17,14 @@ import org.jspecify.annotations.Nullable;
  * @param message the refusal in words; empty if there is none
  * @param rows the users whose rows are written
  * @param removed the user whose row is deleted, or null
- * @param libraries the change of the libraries, or null
+ * @param others the rows of libraries or settings that are changed, or null
  */
 public record UserDecision(
         @Nullable Refusal refusal,
         String message,
         List<User> rows,
         @Nullable String removed,
-        @Nullable LibraryChange libraries) {
+        @Nullable SystemRows others) {
 
     private static final int RIGHTS_MAX = 1000;
     private static final byte[] NOTHING = {};
@@ -75,7 +77,8 @@ public record UserDecision(
      */
     public static UserDecision of(UserChange change, UserTable table, long nowMicros) {
         User present = table.get(change.name());
-        if (!(change instanceof UserChange.OfLibraries) && !User.isName(change.name())) {
+        boolean isOfUser = !(change instanceof UserChange.OfLibraries || change instanceof UserChange.OfEvents);
+        if (isOfUser && !User.isName(change.name())) {
             return refuse(
                     Refusal.INVALID, "the name of a user has 1 to 64 characters of a to z, 0 to 9, '.', '_' and '-'");
         }
@@ -84,9 +87,11 @@ public record UserDecision(
             case UserChange.OfLibraries(LibraryChange libraries) -> {
                 String refusal = libraries.refusal(table.libraries());
                 yield refusal == null
-                        ? new UserDecision(null, "", List.of(), null, libraries)
+                        ? new UserDecision(null, "", List.of(), null, libraries::addTo)
                         : refuse(Refusal.INVALID, refusal);
             }
+            case UserChange.OfEvents(EventSetting setting) ->
+                new UserDecision(null, "", List.of(), null, setting::addTo);
             case UserChange.Found found -> found(found, table, nowMicros);
             case UserChange.Remove _, UserChange.AddSecret _, UserChange.RemoveSecret _ ->
                 present == null
@@ -147,7 +152,7 @@ public record UserDecision(
                     return refuse(Refusal.NO_SUCH_USER, "user '" + present.name() + "' has no secret with this id");
                 }
             }
-            case UserChange.Put _, UserChange.Found _, UserChange.OfLibraries _ ->
+            case UserChange.Put _, UserChange.Found _, UserChange.OfLibraries _, UserChange.OfEvents _ ->
                 throw new IllegalStateException("decided elsewhere");
         }
         return write(new User(present.name(), present.disabled(), present.rights(), secrets, 0));
@@ -207,6 +212,6 @@ public record UserDecision(
         if (removed != null) {
             frames.add(FrameKind.DELETE, frames.frames() == 0, Frames.SYSTEM, UserRow.key(removed), NOTHING);
         }
-        return libraries == null ? frames : libraries.addTo(frames);
+        return others == null ? frames : others.addTo(frames);
     }
 }

@@ -1,6 +1,7 @@
 package dev.varve.commands.users;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.functions.Libraries;
 import dev.varve.commands.functions.Library;
 import dev.varve.storage.engine.StateMachine;
@@ -36,6 +37,7 @@ public final class Users {
     private final Executor coldReads;
     private final SecretUses uses;
     private volatile UserTable table = new UserTable(0, List.of());
+    private volatile EventSetting events = EventSetting.DEFAULT;
 
     @GuardedBy("this")
     private long retriedMicros;
@@ -103,6 +105,17 @@ public final class Users {
         return libraries;
     }
 
+    /** Returns the setting for keyspace events. Never waits. */
+    public EventSetting events() {
+        return events;
+    }
+
+    /** Like {@link #events}, but never older than what a read sees. */
+    public EventSetting reportedEvents() {
+        state.users().awaitReported();
+        return events;
+    }
+
     private void retryAfter(@Nullable String trouble) {
         if (trouble != null && isRetryDue()) {
             try {
@@ -135,9 +148,20 @@ public final class Users {
     private UserTable read() throws IOException {
         long revision = state.openSnapshot();
         try {
+            readEvents(revision);
             return new UserTable(revision, rows(UserRows.KIND, revision, Users::decode), readLibraries(revision), null);
         } finally {
             state.releaseSnapshot(revision);
+        }
+    }
+
+    /** A setting that cannot be read stays as it was, and locks no user out. */
+    private void readEvents(long revision) {
+        try {
+            List<EventSetting> rows = rows(UserRows.EVENTS, revision, row -> EventSetting.ofRow(row.value()));
+            events = rows.isEmpty() ? EventSetting.DEFAULT : rows.getFirst();
+        } catch (IOException | RuntimeException e) {
+            logger.error("cannot read notify-keyspace-events; set it again with CONFIG SET", e);
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.varve.redis.script;
 
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Rows;
@@ -137,6 +138,16 @@ final class ScriptView implements KeyView, AutoCloseable {
     @Override
     public void publish(byte[] channel, byte[] message, boolean sharded) {
         view.publish(channel, message, sharded);
+    }
+
+    @Override
+    public boolean hasEvents() {
+        return view.hasEvents();
+    }
+
+    @Override
+    public void emit(KeyEvent event, byte[] key) {
+        view.emit(event, key);
     }
 
     @Override

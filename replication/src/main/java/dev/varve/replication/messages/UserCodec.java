@@ -1,6 +1,7 @@
 package dev.varve.replication.messages;
 
 import dev.varve.commands.Sender;
+import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.functions.Library;
 import dev.varve.commands.functions.LibraryChange;
 import dev.varve.commands.users.Right;
@@ -22,6 +23,7 @@ public final class UserCodec {
     private static final int REMOVE_SECRET = 4;
     private static final int FOUND = 5;
     private static final int LIBRARIES = 6;
+    private static final int EVENTS = 7;
     private static final int CHANGED = 1;
     private static final int REFUSED = 2;
     private static final int FAILED = 3;
@@ -52,6 +54,8 @@ public final class UserCodec {
                 out.u8(REMOVE_SECRET).text(remove.name()).i64(remove.id());
             case UserChange.Found found ->
                 out.u8(FOUND).text(found.name()).i64(found.id()).shortBytes(found.hash());
+            case UserChange.OfEvents(EventSetting setting) ->
+                out.u8(EVENTS).text("").shortBytes(setting.row());
             case UserChange.OfLibraries(LibraryChange change) -> {
                 out.u8(LIBRARIES)
                         .text(change.deleted())
@@ -90,6 +94,7 @@ public final class UserCodec {
             case ADD_SECRET -> new UserChange.AddSecret(name, in.i64(), in.shortBytes(), in.i64());
             case REMOVE_SECRET -> new UserChange.RemoveSecret(name, in.i64());
             case FOUND -> new UserChange.Found(name, in.i64(), in.shortBytes());
+            case EVENTS -> new UserChange.OfEvents(EventSetting.ofRow(in.shortBytes()));
             case LIBRARIES ->
                 new UserChange.OfLibraries(
                         new LibraryChange(LibraryChange.Mode.valueOf(in.text()), libraries(in), name));

@@ -19,11 +19,8 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 
-/** The commands of subscribers, {@code PUBSUB}, and the setting for keyspace notifications. */
+/** The commands of subscribers, and {@code PUBSUB}. */
 final class ChannelCommands {
-
-    /** The value of {@code notify-keyspace-events}: generic and expired events, on both kinds of channels. */
-    static final String KEYSPACE_EVENTS = "gxKE";
 
     private static final int REPLY_BYTES = 64;
 
@@ -89,18 +86,6 @@ final class ChannelCommands {
             out.bulk(arguments.size() == 1 ? new byte[0] : arguments.bytes(1));
         });
         return true;
-    }
-
-    /**
-     * Checks a value for {@code notify-keyspace-events}. The two events are always on, so no value changes anything.
-     *
-     * @throws CommandException if it asks for other events
-     */
-    static void checkKeyspaceEvents(String letters) {
-        if (!letters.chars().allMatch(letter -> KEYSPACE_EVENTS.indexOf(letter) >= 0)) {
-            throw new CommandException("ERR CONFIG SET failed (possibly related to argument 'notify-keyspace-events')"
-                    + " - Varve sends only the events del and expired. Use the letters " + KEYSPACE_EVENTS);
-        }
     }
 
     // ---- PUBSUB ----

@@ -47,7 +47,8 @@ final class CommandTable {
                 "command -1 0 0 0 slow,connection loading,stale count:2,docs:-2,info:-2,getkeys:-3,"
                         + "getkeysandflags:-3,list:-2",
                 CommandDescriptions::command);
-        plan("config -2 0 0 0 slow - get:-3,set:-4,resetstat:2", Configuration::config);
+        add(RespCommand.of(
+                "config -2 0 0 0 slow - get:-3,set:-4,resetstat:2", Configuration::handle, Configuration::config));
         plan(
                 "sentinel -2 0 0 0 slow - get-master-addr-by-name:3,master:3,masters:2,sentinels:3,replicas:3,slaves:3,"
                         + "myid:2,help:2",

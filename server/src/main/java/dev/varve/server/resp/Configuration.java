@@ -1,5 +1,7 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.Consistency;
+import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
@@ -8,8 +10,13 @@ import dev.varve.redis.Plan;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.redis.script.Scripts;
 import dev.varve.server.RespOptions;
+import dev.varve.server.net.Refusals;
 import dev.varve.server.traffic.SlowLog;
+import dev.varve.service.Caller;
 import dev.varve.service.Permission;
+import dev.varve.service.ReadTerms;
+import dev.varve.service.admin.KeyEventsAdmin;
+import dev.varve.storage.format.ClusterLevel;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
@@ -19,13 +26,18 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
-/** The settings of Redis that clients read and change by {@code CONFIG}. They hold for one node. Thread-safe. */
+/**
+ * The settings of Redis that clients read and change by {@code CONFIG}. They hold for one node, except the one for
+ * keyspace events. Thread-safe.
+ */
 final class Configuration {
 
     /** Redis's defaults for its encodings. Varve has other encodings, so it only remembers these numbers. */
@@ -37,6 +49,7 @@ final class Configuration {
             zset-max-listpack-value 64 zset-max-ziplist-entries 128 zset-max-ziplist-value 64""";
 
     private static final String SLOWER_THAN = "slowlog-log-slower-than";
+    private static final String EVENTS = "notify-keyspace-events";
 
     /** The limit for the patterns of one command. Each of their bytes may be compared with each of all names. */
     private static final int PATTERN_BYTES_MAX = 1 << 10;
@@ -46,7 +59,8 @@ final class Configuration {
 
     private final NavigableMap<String, Setting> settings = new TreeMap<>();
 
-    Configuration(RespOptions options, int connectionsMax, Scripts scripts, SlowLog slow) {
+    Configuration(
+            RespOptions options, int connectionsMax, Scripts scripts, SlowLog slow, Supplier<EventSetting> events) {
         settings.put("appendonly", new Setting(() -> "yes", wanted -> {
             throw unchangeable("appendonly"); // Also "yes", as in version 0.2.
         }));
@@ -58,10 +72,7 @@ final class Configuration {
         fixed("maxmemory-policy", "noeviction");
         fixed("save", "");
         fixed("timeout", "0");
-        settings.put("notify-keyspace-events", new Setting(() -> ChannelCommands.KEYSPACE_EVENTS, letters -> {
-            ChannelCommands.checkKeyspaceEvents(letters);
-            return () -> {};
-        }));
+        settings.put(EVENTS, new Setting(() -> events.get().shown(), _ -> () -> {}));
         number("lua-time-limit", scripts::timeLimitMillis, scripts::setTimeLimitMillis);
         number("busy-reply-threshold", scripts::timeLimitMillis, scripts::setTimeLimitMillis);
         fixed("slowlog-max-len", Integer.toString(SlowLog.CAPACITY));
@@ -109,7 +120,55 @@ final class Configuration {
                 "ERR CONFIG SET cannot change '" + name + "'. Set the options of Varve when you start the server");
     }
 
-    /** {@code CONFIG GET}, {@code SET} or {@code RESETSTAT}. */
+    /** {@code CONFIG} outside a transaction. */
+    static void handle(RespConnection connection, Request request, Arguments arguments) {
+        EventSetting wanted = arguments.is(1, "SET") ? wantedEvents(connection, arguments) : null;
+        // A value that version 0.3 accepts must not raise the level, so it changes nothing until the cluster has that.
+        if (wanted == null || (wanted.isBasic() && connection.server().keys().freeLevel() < ClusterLevel.MORE_REDIS)) {
+            connection.plans().run(request, config(connection, arguments));
+            return;
+        }
+        Runnable others = connection.server().configuration().prepare(arguments);
+        new PendingRead(connection, request) {
+            @Override
+            void begin(ReadTerms terms) {
+                Caller caller = connection.login().caller();
+                caller.require(Permission.ADMIN);
+                Executor suspended = connection.suspend(Refusals.outcomeUnknown());
+                KeyEventsAdmin admin = connection.server().admin().keyEvents();
+                admin.change(
+                        caller,
+                        wanted,
+                        terms.deadlineNanos(),
+                        failure -> suspended.execute(() -> {
+                            if (failure == null) {
+                                others.run();
+                                reply(0, ReplyWriter::ok);
+                            } else {
+                                failed(failure);
+                            }
+                        }));
+            }
+        }.start(Consistency.LINEARIZABLE);
+    }
+
+    /** Checks the right for {@code CONFIG SET}, and returns its last value for keyspace events, or null. */
+    private static @Nullable EventSetting wantedEvents(RespConnection connection, Arguments arguments) {
+        connection.login().caller().require(Permission.ADMIN);
+        EventSetting wanted = null;
+        for (int i = 2; i + 1 < arguments.size(); i += 2) {
+            if (arguments.shown(i).equalsIgnoreCase(EVENTS)) {
+                wanted = EventSetting.parse(arguments.kept(i + 1));
+                if (wanted == null) {
+                    throw new CommandException("ERR CONFIG SET failed (possibly related to argument '" + EVENTS
+                            + "') - Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
+                }
+            }
+        }
+        return wanted;
+    }
+
+    /** {@code CONFIG GET}, {@code RESETSTAT}, or a {@code SET} that changes only this node. */
     static Plan config(RespConnection connection, Arguments arguments) {
         RespServer server = connection.server();
         if (arguments.is(1, "GET")) {
@@ -117,7 +176,13 @@ final class Configuration {
         }
         connection.login().caller().require(Permission.ADMIN);
         if (arguments.is(1, "SET")) {
-            server.configuration().set(arguments);
+            EventSetting wanted = wantedEvents(connection, arguments);
+            EventSetting present = server.admin().keyEvents().known();
+            if (wanted != null && !wanted.equals(present) && !(wanted.isBasic() && present.isBasic())) {
+                throw new CommandException(
+                        "ERR CONFIG SET " + EVENTS + " cannot be part of a transaction. Send it alone");
+            }
+            server.configuration().prepare(arguments).run();
         } else {
             server.resetCounts();
         }
@@ -151,8 +216,8 @@ final class Configuration {
         });
     }
 
-    /** Changes all settings that a command names, or none. */
-    private void set(Arguments arguments) {
+    /** Checks all values of {@code CONFIG SET}, and returns what changes the settings of this node. */
+    private Runnable prepare(Arguments arguments) {
         if (arguments.size() % 2 != 0) {
             throw CommandException.syntax();
         }
@@ -164,6 +229,6 @@ final class Configuration {
             }
             changes.add(setting.change.apply(arguments.kept(i + 1)));
         }
-        changes.forEach(Runnable::run);
+        return () -> changes.forEach(Runnable::run);
     }
 }

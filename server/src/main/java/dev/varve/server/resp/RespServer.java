@@ -84,7 +84,12 @@ final class RespServer extends PortContext {
         this.loops = loops;
         this.options = all.respOptions();
         this.connectionsMax = all.maxConnections();
-        this.configuration = new Configuration(options, connectionsMax, scripts, slowLog());
+        this.configuration = new Configuration(
+                options,
+                connectionsMax,
+                scripts,
+                slowLog(),
+                () -> admin().keyEvents().known());
         this.nodeCounts = new NodeCounts(loops.metrics(), loops.network().now());
         this.runId = runId(wallClock.instant(), loops.network().now());
         this.commandCounts = new CommandCounts(loops.metrics());

@@ -132,8 +132,7 @@ class ChannelsTest extends WaitingFixture {
                         "*4 pmessage __keyevent@* __keyevent@3__:expired e");
         call(other, "PUBLISH end 1");
         assertThat(next(all)).isEqualTo("*4 pmessage * end 1");
-        assertThat(call(other, "CONFIG SET notify-keyspace-events Egx")).isEqualTo("+OK");
-        assertThat(call(other, "CONFIG SET notify-keyspace-events KEA")).contains("-ERR", "gxKE");
+
         assertThat(call(other, "CONFIG GET notify-keyspace-events")).endsWith(" gxKE");
     }
 

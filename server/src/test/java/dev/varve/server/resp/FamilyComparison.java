@@ -41,12 +41,16 @@ final class FamilyComparison {
     private final RedisSocket varve;
     private final List<Mode> modes;
     private final boolean redis70;
+    private final @Nullable EventComparison events;
     private final boolean redis74;
 
     /** The commands of the round so far. */
     private final List<List<String>> history = new ArrayList<>();
 
-    FamilyComparison(RedisSocket redis, RedisSocket varve, List<Mode> modes) throws IOException {
+    /** @param events null to compare only replies */
+    FamilyComparison(RedisSocket redis, RedisSocket varve, List<Mode> modes, @Nullable EventComparison events)
+            throws IOException {
+        this.events = events;
         this.redis = redis;
         this.varve = varve;
         this.modes = modes;
@@ -89,7 +93,7 @@ final class FamilyComparison {
             sent += commands.size();
             difference = compare(family, commands, mode, version);
         }
-        return difference == null ? compareDumps() : difference;
+        return difference == null && events == null ? compareDumps() : difference;
     }
 
     /** Moves some keys from Redis to Varve and back. Redis checks each detail of Varve's dumps. */
@@ -154,6 +158,7 @@ final class FamilyComparison {
         List<List<String>> pipeline = wrap(commands, mode, version);
         List<Reply> wanted = redis.callAll(pipeline);
         List<Reply> found = varve.callAll(pipeline);
+        String ofEvents = events == null ? null : events.difference();
         if (mode == Mode.MULTI) {
             if (wanted.getLast().elements().size() != commands.size()
                     || found.getLast().elements().size() != commands.size()) {
@@ -171,7 +176,12 @@ final class FamilyComparison {
             }
             history.add(command);
         }
-        return null;
+        return ofEvents == null
+                ? null
+                : mode + ": events" + ofEvents + "\nOf: "
+                        + commands.stream()
+                                .map(command -> cut(String.join(" ", command), 60))
+                                .toList();
     }
 
     private static List<List<String>> wrap(List<List<String>> commands, Mode mode, int version) {

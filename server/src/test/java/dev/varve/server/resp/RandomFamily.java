@@ -75,10 +75,15 @@ abstract class RandomFamily {
         return reply;
     }
 
+    /** Returns whether some commands get a wrong argument. */
+    boolean spoils() {
+        return true;
+    }
+
     final List<String> next() {
         while (true) {
             List<String> words = command(pick(List.of(pick(forms()).split("\\|", -1))));
-            if (random.nextInt(12) == 0) {
+            if (spoils() && random.nextInt(12) == 0) {
                 spoil(words);
             }
             if (isComparable(words)) {

@@ -31,8 +31,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Random commands get the same replies from Varve and from {@code redis-server} 7.4, 7.2 or 7.0. Skipped if that
- * program is missing.
+ * Random commands get the same replies and keyspace events from Varve and from {@code redis-server} 7.4, 7.2 or 7.0.
+ * Skipped if that program is missing.
  *
  * <p>{@code -Dvarve.redis.commands} sets the number of commands on strings and keys, and
  * {@code -Dvarve.redis.family.commands} that for each other family; the long form has 1000000.
@@ -80,11 +80,21 @@ class RedisComparisonTest {
         families.put("sorts", RandomSorts::new);
         families.put("places", RandomPlaces::new);
         families.put("fields", RandomFields::new);
+        families.put("keys", RandomKeys::new);
         return families;
     }
 
     @Test
     void eachFamilyRepliesAsRedisDoesAlsoInTransactionsAndScripts() throws Exception {
+        compareFamilies(false);
+    }
+
+    @Test
+    void eachFamilyHasTheKeyspaceEventsOfRedis() throws Exception {
+        compareFamilies(true);
+    }
+
+    private void compareFamilies(boolean withEvents) throws Exception {
         List<FamilyComparison.Mode> modes = Stream.of(
                         MODES.toUpperCase(Locale.ROOT).split(",", -1))
                 .map(FamilyComparison.Mode::valueOf)
@@ -94,14 +104,17 @@ class RedisComparisonTest {
         Process redis = redis(redisPort, directory);
         try (Varve varve = varve();
                 RedisSocket expected = connect(redisPort);
-                RedisSocket actual = connect(varve.port)) {
-            FamilyComparison comparison = new FamilyComparison(expected, actual, modes);
+                RedisSocket actual = connect(varve.port);
+                EventComparison events = withEvents
+                        ? new EventComparison(expected, redisPort, actual, varve.port, !SHARDS.isEmpty())
+                        : null) {
+            FamilyComparison comparison = new FamilyComparison(expected, actual, modes, events);
             for (String name : names) {
                 if (name.equals("fields") && !expected.call("HTTL").contains("number of arguments")) {
                     continue; // Redis has them since 7.4.
                 }
                 var family = Objects.requireNonNull(families().get(name), "there is no family " + name);
-                differences.addAll(comparison.differences(family, SEED, FAMILY_COMMANDS));
+                differences.addAll(comparison.differences(family, SEED, FAMILY_COMMANDS / (withEvents ? 2 : 1)));
             }
         } finally {
             redis.destroy();

@@ -33,6 +33,7 @@ public final class ClusterAdmin {
     private final AuditLog audit;
     private final Questions questions;
     private final LibraryAdmin libraries;
+    private final KeyEventsAdmin keyEvents;
     private final ShardControl control;
     private final ShardComparisons comparisons;
 
@@ -41,6 +42,7 @@ public final class ClusterAdmin {
         this.audit = audit;
         this.questions = new Questions(served);
         this.libraries = new LibraryAdmin(served, audit);
+        this.keyEvents = new KeyEventsAdmin(served, audit);
         this.control = new ShardControl(Shards.of(served), audit);
         this.comparisons = new ShardComparisons(served, Shards.of(served));
     }
@@ -79,6 +81,11 @@ public final class ClusterAdmin {
     /** Asks all nodes about their clients. */
     public Questions questions() {
         return questions;
+    }
+
+    /** The setting for keyspace events. */
+    public KeyEventsAdmin keyEvents() {
+        return keyEvents;
     }
 
     /** The libraries of Redis functions. */

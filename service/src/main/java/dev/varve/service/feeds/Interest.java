@@ -22,7 +22,7 @@ public final class Interest {
         CHANGES,
         /** The changes of keys, without values. */
         KEYS,
-        /** Messages and deleted keys. */
+        /** Messages, events, and the deletes that stand for events. */
         MESSAGES
     }
 

@@ -172,6 +172,20 @@ final class LocalLog implements LogReader, AutoCloseable {
         }
 
         @Override
+        public void listedDelete(byte[] key, boolean expired) {
+            if (keys.contains(key)) {
+                show().listedDelete(key, expired);
+            }
+        }
+
+        @Override
+        public void event(byte[] key, Supplier<byte[]> event) {
+            if (keys.contains(key)) {
+                show().event(key, event);
+            }
+        }
+
+        @Override
         public void deleteRange(KeyRange range) {
             KeyRange common = Descriptor.intersection(range, keys);
             if (!common.isEmpty()) {

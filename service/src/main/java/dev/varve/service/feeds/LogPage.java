@@ -35,6 +35,7 @@ final class LogPage implements LogReader {
     private static final int DELETE_RANGE = 5;
     private static final int MESSAGE = 6;
     private static final int SHARD_MESSAGE = 7;
+    private static final int EVENT = 8;
 
     private final BodyReader in;
     private long position;
@@ -146,6 +147,7 @@ final class LogPage implements LogReader {
                 case DELETE, EXPIRE -> visitor.delete(key, kind == EXPIRE);
                 case DELETE_RANGE -> visitor.deleteRange(range(key, value));
                 case MESSAGE, SHARD_MESSAGE -> visitor.message(key, kind == SHARD_MESSAGE, () -> value);
+                case EVENT -> visitor.event(key, () -> value);
                 default -> throw new IllegalArgumentException("a page of a log has a change of the kind " + kind);
             }
         }
@@ -238,6 +240,20 @@ final class LogPage implements LogReader {
         public void delete(byte[] key, boolean expired) {
             if (interest.has(key)) {
                 begin(expired ? EXPIRE : DELETE).longBytes(key).longBytes(NOTHING);
+            }
+        }
+
+        @Override
+        public void listedDelete(byte[] key, boolean expired) {
+            if (!wantsMessages) {
+                delete(key, expired);
+            }
+        }
+
+        @Override
+        public void event(byte[] key, Supplier<byte[]> event) {
+            if (wantsMessages && interest.has(key)) {
+                begin(EVENT).longBytes(key).longBytes(event.get());
             }
         }
 

@@ -1,5 +1,7 @@
 package dev.varve.service.waits;
 
+import dev.varve.commands.events.EventSetting;
+import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.users.ChannelRights;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
@@ -9,12 +11,13 @@ import dev.varve.service.waits.Feed.Event;
 import dev.varve.service.waits.Topics.Topic;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteVisitor;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 
 /**
  * Turns the log into events for the feeds that they may concern. It matches no pattern, and passes over the feeds whose
@@ -24,6 +27,10 @@ final class EventRouter implements WriteVisitor {
 
     /** The memory of an event besides its arrays. */
     private static final int EVENT_BYTES = 128;
+
+    // The events for which deletes stand, as a write would list them.
+    private static final byte[] DEL = Names.bytes((char) EventSetting.BASIC + KeyEvent.DEL.text());
+    private static final byte[] EXPIRED = Names.bytes((char) EventSetting.BASIC + KeyEvent.EXPIRED.text());
 
     private final Topics topics;
     private final int databases;
@@ -70,11 +77,22 @@ final class EventRouter implements WriteVisitor {
 
     @Override
     public void delete(byte[] key, boolean expired) {
+        event(key, expired ? () -> EXPIRED : () -> DEL);
+    }
+
+    @Override
+    public void listedDelete(byte[] key, boolean expired) {}
+
+    @Override
+    public void event(byte[] key, Supplier<byte[]> encoded) {
+        byte[] bytes = encoded.get();
+        boolean isOnlyBasic = bytes[0] == EventSetting.BASIC;
         Event event = null;
         for (Feed feed : feeds) {
-            if (feed.wantsNotifications() && (feed.hasOtherUsers || mayRead(feed, key))) {
+            boolean wanted = feed.wantsNotifications() || (!isOnlyBasic && feed.weight() > 0);
+            if (wanted && (feed.hasOtherUsers || mayRead(feed, key))) {
                 event = event == null
-                        ? new Event(revision.getAsLong(), EVENT_BYTES + key.length, () -> notifications(key, expired))
+                        ? new Event(revision.getAsLong(), EVENT_BYTES + key.length, () -> notifications(key, bytes))
                         : event;
                 sink.accept(feed, event);
             }
@@ -86,17 +104,20 @@ final class EventRouter implements WriteVisitor {
         return user != null && user.may(Right.Kind.READ, key);
     }
 
-    private List<Message> notifications(byte[] key, boolean expired) {
+    private List<Message> notifications(byte[] key, byte[] encoded) {
         Database database = Database.ofKey(key, databases);
         byte[] name = database.name(key);
-        String event = expired ? "expired" : "del";
-        byte[] keyspace = Names.bytes("__keyspace@" + database.number() + "__:" + Names.of(name));
-        byte[] keyevent = Names.bytes("__keyevent@" + database.number() + "__:" + event);
-        return Stream.of(
-                        Message.notification(keyspace, Names.bytes(event), key),
-                        Message.notification(keyevent, name, key))
-                .filter(message -> message.channel().length <= Publishing.CHANNEL_BYTES_MAX)
-                .toList();
+        byte[] event = Arrays.copyOfRange(encoded, 1, encoded.length);
+        List<Message> messages = new ArrayList<>(2);
+        for (int kind : new int[] {EventSetting.KEYSPACE, EventSetting.KEYEVENT}) {
+            boolean byKey = kind == EventSetting.KEYSPACE;
+            byte[] channel = Names.bytes((byKey ? "__keyspace@" : "__keyevent@") + database.number() + "__:"
+                    + Names.of(byKey ? name : event));
+            if ((encoded[0] & (kind | EventSetting.BASIC)) != 0 && channel.length <= Publishing.CHANNEL_BYTES_MAX) {
+                messages.add(Message.notification(channel, byKey ? event : name, key, (encoded[0] & kind) == 0));
+            }
+        }
+        return messages;
     }
 
     @Override

@@ -29,7 +29,7 @@ final class Feed {
     private static final int STEP_WORK = 64;
 
     /**
-     * A message or a deleted key of the log. Feeds share it.
+     * A message or a keyspace event of the log. Feeds share it.
      *
      * @param revision orders it among the tasks: a {@linkplain LogFollower#position position} of the follower
      * @param bytes its memory
@@ -256,7 +256,7 @@ final class Feed {
     /** Tries a pattern, and returns the work. */
     private long match(Group group) {
         Message current = Objects.requireNonNull(message);
-        if (current.isNotification() && !group.topic.isNotified()) {
+        if (current.isBasic() && !group.topic.isNotified()) {
             return 0;
         }
         if (group.topic.matches(current.channel())) {

@@ -17,28 +17,31 @@ public final class Message {
     private final byte @Nullable [] key;
 
     private final boolean forAll;
+    private final boolean basic;
 
-    private Message(byte[] channel, byte[] payload, boolean sharded, byte @Nullable [] key, boolean forAll) {
+    private Message(
+            byte[] channel, byte[] payload, boolean sharded, byte @Nullable [] key, boolean forAll, boolean basic) {
         this.channel = channel;
         this.payload = payload;
         this.sharded = sharded;
         this.key = key;
         this.forAll = forAll;
+        this.basic = basic;
     }
 
     /** A message from a client. An older leader takes messages on Sentinel's channels, which are for nobody. */
     static Message published(byte[] channel, byte[] payload, boolean sharded) {
-        return new Message(channel, payload, sharded, null, false);
+        return new Message(channel, payload, sharded, null, false, false);
     }
 
     /** A keyspace notification, for users who may read its key. */
-    static Message notification(byte[] channel, byte[] payload, byte[] key) {
-        return new Message(channel, payload, false, key, false);
+    static Message notification(byte[] channel, byte[] payload, byte[] key, boolean basic) {
+        return new Message(channel, payload, false, key, false, basic);
     }
 
     /** A message from this node, for all valid users. */
     static Message announcement(byte[] channel, byte[] payload) {
-        return new Message(channel, payload, false, null, true);
+        return new Message(channel, payload, false, null, true, false);
     }
 
     public byte[] channel() {
@@ -53,8 +56,9 @@ public final class Message {
         return sharded;
     }
 
-    boolean isNotification() {
-        return key != null;
+    /** Returns whether this is a notification that no setting has asked for. Only few patterns get it. */
+    boolean isBasic() {
+        return basic;
     }
 
     /** Returns whether a user may receive the message. */

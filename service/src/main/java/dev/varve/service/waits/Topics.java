@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Topics {
 
-    /** The beginning of the channels and patterns that get keyspace notifications. */
+    /** The beginning of the channels of keyspace notifications, and of the patterns that get the basic ones. */
     static final String NOTIFIED = "__key";
 
     /** The beginning of a channel whose notifications are about one key. */
@@ -63,7 +63,8 @@ final class Topics {
         /** Returns the channels that this can match, and the keys of which it can get notifications. */
         List<KeyRange> keys() {
             byte[] start = pattern == null ? bytes : pattern.prefix();
-            if (!isNotified() || kind == SubscriptionKind.SHARD_CHANNEL) {
+            boolean matchesEvents = isNotified() || (pattern != null && NOTIFIED.startsWith(Names.of(start)));
+            if (!matchesEvents || kind == SubscriptionKind.SHARD_CHANNEL) {
                 return List.of(from(start));
             }
             Matcher parts = KEYSPACE.matcher(Names.of(start));

@@ -105,6 +105,9 @@ public final class ClusterLevel {
         if (frame.kind() == FrameKind.PART || frame.kind() == FrameKind.COMMIT) {
             return LARGE_WRITES;
         }
+        if (frame.keyspace() == Frames.EVENTS) {
+            return MORE_REDIS;
+        }
         if (frame.hasAttributes() || frame.keyspace() == Frames.ROWS || frame.kind() == FrameKind.MESSAGE) {
             return REDIS;
         }

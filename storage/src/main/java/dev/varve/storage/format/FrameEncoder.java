@@ -18,6 +18,9 @@ public final class FrameEncoder {
 
     private static final int U16_MAX = 0xffff;
 
+    private static final byte[] NOTHING = {};
+    private static final byte[] LISTED = {1};
+
     private ByteBuffer bytes;
     private int[] offsets = new int[1];
     private int frames;
@@ -59,6 +62,11 @@ public final class FrameEncoder {
         return add(kind, first ? Frames.FIRST : 0, keyspace, key, value, deadlineMicros);
     }
 
+    /** Adds the delete of a user's key. If the write lists its keyspace events, readers derive none from it. */
+    public FrameEncoder delete(byte[] key, long deadlineMicros, boolean listsEvents) {
+        return add(FrameKind.DELETE, frames == 0, Frames.USER, key, listsEvents ? LISTED : NOTHING, deadlineMicros);
+    }
+
     /** Adds a put whose value may start with attributes: see {@link #add(byte, boolean, int, byte[], byte[], long)}. */
     public FrameEncoder put(
             boolean first, int keyspace, byte[] key, byte[] value, long deadlineMicros, boolean attributes) {
@@ -87,7 +95,7 @@ public final class FrameEncoder {
         }
         offsets[frames++] = at;
         writes += marks & Frames.FIRST;
-        addsData |= (kind == FrameKind.PUT && keyspace != Frames.SYSTEM) || kind == FrameKind.MESSAGE;
+        addsData |= FrameKind.addsData(kind, keyspace);
         bytes.putInt(0)
                 .put(kind)
                 .put((byte) flags)

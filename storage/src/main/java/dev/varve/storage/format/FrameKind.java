@@ -9,7 +9,7 @@ public final class FrameKind {
 
     /** Sets a key. */
     public static final byte PUT = (byte) 0x81;
-    /** Deletes a key. */
+    /** Deletes a key. It has a value of one byte if its write lists its keyspace events, and otherwise none. */
     public static final byte DELETE = (byte) 0x82;
     /**
      * Deletes all keys of the frame's keyspace from its key (inclusive) to its value (exclusive; empty means no upper
@@ -47,6 +47,11 @@ public final class FrameKind {
     /** True if this version does not know the kind and must not skip it. */
     public static boolean isUnsupported(byte kind) {
         return kind < 0 && (kind < PUT || kind == CHUNK || kind > SPLIT);
+    }
+
+    /** True if a frame counts as data on a full disk. An event does not, since a delete must be able to have one. */
+    public static boolean addsData(byte kind, int keyspace) {
+        return (kind == PUT && keyspace != Frames.SYSTEM) || (kind == MESSAGE && keyspace != Frames.EVENTS);
     }
 
     /** True for the kinds that only a sharded cluster writes. */

@@ -12,11 +12,15 @@ public final class UserRows {
     /** The first byte of the keys of the libraries of Redis functions. A node holds them in memory with the users. */
     public static final byte LIBRARIES = 32;
 
+    /** The key of the setting for keyspace events, which a node holds in the same way. */
+    public static final byte EVENTS = 33;
+
     private UserRows() {}
 
-    /** True if the current frame of a cursor may change the row of a user or of a library. */
+    /** True if the current frame of a cursor may change the row of a user, a library or a setting. */
     public static boolean changesTable(FrameCursor frame) {
-        return frame.keyspace() == Frames.SYSTEM && (changedBy(frame) || changedBy(frame, LIBRARIES));
+        return frame.keyspace() == Frames.SYSTEM
+                && (changedBy(frame) || changedBy(frame, LIBRARIES) || changedBy(frame, EVENTS));
     }
 
     /** True if the current frame of a cursor may change the row of a user. */

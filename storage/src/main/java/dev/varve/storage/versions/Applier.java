@@ -464,7 +464,7 @@ public final class Applier {
                 revision,
                 kind == EntryKind.TOMBSTONE ? 0 : position,
                 kind == EntryKind.TOMBSTONE ? 0 : checksum,
-                frames.valueLength(),
+                kind == EntryKind.TOMBSTONE ? 0 : frames.valueLength(),
                 kind == EntryKind.INLINE ? frames.payload() : null,
                 frames.valueOffset(),
                 kind == EntryKind.TOMBSTONE ? 0 : frames.deadlineMicros(),

@@ -191,9 +191,10 @@ public final class ServerCheck {
             if (letters.matches(".*[KE].*") && !letters.matches("[KEx]*")) {
                 add(
                         "events",
-                        letters.matches("[KEgx]*") ? NOTE : WARNING,
-                        "Redis sends the keyspace events " + letters + ". Varve sends only 'del' and 'expired'.",
-                        "Check that no subscriber needs other events. A program can publish its changes itself.");
+                        letters.contains("m") ? WARNING : NOTE,
+                        "Redis sends the keyspace events " + letters + ". An import does not copy that setting"
+                                + (letters.contains("m") ? ", and Varve never sends 'keymiss'." : "."),
+                        "After the import, send Varve CONFIG SET notify-keyspace-events '" + letters + "'.");
             }
         }
     }

@@ -1,0 +1,74 @@
+package dev.varve.commands;
+
+import dev.varve.commands.PriorState.Need;
+import dev.varve.commands.events.EventSetting;
+import dev.varve.commands.events.KeyEvent;
+import dev.varve.storage.CollectionChanges;
+import dev.varve.storage.Mutation;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.WriteBatch;
+import java.util.HashSet;
+import java.util.Set;
+
+/** The keyspace events of plain puts and deletes. Only the event {@code new} makes them read their keys. */
+final class PlainEvents {
+
+    private PlainEvents() {}
+
+    /** Returns whether the setting changes how these changes are written. */
+    static boolean concern(EventSetting setting, WriteBatch changes) {
+        for (int i = 0; setting.listsEvents() && i < changes.size(); i++) {
+            Mutation mutation = changes.mutations().get(i);
+            if (mutation instanceof Mutation.Delete
+                    || (mutation instanceof Mutation.OfValue
+                            && (setting.encoded(KeyEvent.SET) != null || setting.encoded(KeyEvent.NEW) != null))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Returns a copy of the changes, with their events. */
+    static WriteBatch copy(WriteBatch changes, EventSetting setting, PriorState prior) {
+        WriteBatch copy = new WriteBatch();
+        if (!changes.isEmpty()) {
+            changes.mutations().forEach(copy::add);
+        }
+        if (!concern(setting, changes)) {
+            return copy;
+        }
+        CollectionChanges events = CollectionChanges.of(copy);
+        events.markListingEvents();
+        Set<HeldKey> written = new HashSet<>();
+        for (Mutation mutation : changes.mutations()) {
+            if (mutation instanceof Mutation.OfKey change) {
+                boolean puts = change instanceof Mutation.OfValue;
+                prior.spend(1, change.key().length);
+                if (puts
+                        && setting.encoded(KeyEvent.NEW) != null
+                        && written.add(new HeldKey(change.key()))
+                        && isAbsent(change.key(), prior)) {
+                    add(events, setting, KeyEvent.NEW, change.key());
+                }
+                add(events, setting, puts ? KeyEvent.SET : KeyEvent.DEL, change.key());
+            }
+        }
+        prior.checkEvents(CollectionChanges.eventBytes(copy));
+        return copy;
+    }
+
+    private static boolean isAbsent(byte[] key, PriorState prior) {
+        try {
+            return !prior.key(key, Need.VERSION).exists;
+        } catch (StoreException e) {
+            return false; // A client must be able to replace a key that cannot be read.
+        }
+    }
+
+    private static void add(CollectionChanges events, EventSetting setting, KeyEvent event, byte[] key) {
+        byte[] encoded = setting.encoded(event);
+        if (encoded != null) {
+            events.emit(key, encoded);
+        }
+    }
+}

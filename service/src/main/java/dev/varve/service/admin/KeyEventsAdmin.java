@@ -1,0 +1,53 @@
+package dev.varve.service.admin;
+
+import dev.varve.commands.Consistency;
+import dev.varve.commands.events.EventSetting;
+import dev.varve.commands.users.UserChange;
+import dev.varve.replication.node.ServedStore;
+import dev.varve.service.AuditLog;
+import dev.varve.service.Caller;
+import dev.varve.service.Permission;
+import dev.varve.service.ServiceException;
+import dev.varve.storage.StoreException;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Shows and changes the setting for keyspace events. Thread-safe. */
+public final class KeyEventsAdmin {
+
+    private final ServedStore served;
+    private final AuditLog audit;
+
+    KeyEventsAdmin(ServedStore served, AuditLog audit) {
+        this.served = served;
+        this.audit = audit;
+    }
+
+    /** Returns the setting, as far as this node has applied its log. */
+    public EventSetting known() {
+        return served.users().known().reportedEvents();
+    }
+
+    /**
+     * Changes the setting, on whatever node leads. The caller needs the right {@code admin}. Never blocks.
+     *
+     * @param callback receives null when this node knows the new setting, or the failure; on any thread
+     */
+    public void change(
+            Caller caller, EventSetting wanted, long deadlineNanos, Consumer<@Nullable ServiceException> callback) {
+        caller.require(Permission.ADMIN);
+        UserAdmin.change(served, new UserChange.OfEvents(wanted), caller.sender(), deadlineNanos, outcome -> {
+            ServiceException failure = UserAdmin.failure(outcome);
+            audit.done(caller, "keyspace-events", wanted.text(), failure);
+            if (failure != null) {
+                callback.accept(failure);
+                return;
+            }
+            try { // The change is made, also if this node does not catch up.
+                served.replica().awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, _ -> callback.accept(null));
+            } catch (StoreException e) {
+                callback.accept(null);
+            }
+        });
+    }
+}
