@@ -11,8 +11,13 @@ public final class Globals {
      * from run to run comes from the function {@code __index} of its metatable.
      */
     public Globals(LuaTable table) {
+        this(table, table);
+    }
+
+    /** Like {@link #Globals(LuaTable)}, but takes the library {@code string} from other variables. */
+    public Globals(LuaTable table, LuaTable withStrings) {
         this.table = table;
-        stringMetatable.put("__index", table.get("string"));
+        stringMetatable.put("__index", withStrings.get("string"));
         stringMetatable.freeze();
         table.freeze();
     }

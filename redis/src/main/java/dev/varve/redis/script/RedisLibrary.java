@@ -28,24 +28,30 @@ final class RedisLibrary {
     private RedisLibrary() {}
 
     static LuaTable create() {
-        LuaTable redis = new LuaTable();
+        LuaTable redis = createForLoad();
         redis.put("call", Builtin.of(frame -> call(frame, true)));
         redis.put("pcall", Builtin.of(frame -> call(frame, false)));
         redis.put("error_reply", Builtin.of(RedisLibrary::errorReply));
         redis.put("status_reply", Builtin.of(RedisLibrary::statusReply));
         redis.put("sha1hex", Builtin.of(RedisLibrary::sha1));
-        redis.put("log", Builtin.many(RedisLibrary::log));
         redis.put("setresp", Builtin.many(RedisLibrary::setProtocol));
         redis.put("set_repl", Builtin.many(RedisLibrary::setReplication));
         redis.put("replicate_commands", Builtin.of(_ -> true));
         redis.put("breakpoint", Builtin.of(_ -> false));
         redis.put("debug", Builtin.many(_ -> {}));
-        LOG_LEVELS.forEach(level -> redis.put("LOG_" + level, (double) LOG_LEVELS.indexOf(level)));
         redis.put("REPL_NONE", 0.0);
         redis.put("REPL_AOF", 1.0);
         redis.put("REPL_SLAVE", 2.0);
         redis.put("REPL_REPLICA", 2.0);
         redis.put("REPL_ALL", 3.0);
+        return redis;
+    }
+
+    /** Returns the part that the code of a library has outside its functions. */
+    static LuaTable createForLoad() {
+        LuaTable redis = new LuaTable();
+        redis.put("log", Builtin.many(RedisLibrary::log));
+        LOG_LEVELS.forEach(level -> redis.put("LOG_" + level, (double) LOG_LEVELS.indexOf(level)));
         redis.put("REDIS_VERSION", GeneralCommands.REDIS_VERSION);
         redis.put("REDIS_VERSION_NUM", (double) Arrays.stream(GeneralCommands.REDIS_VERSION.split("\\.", -1))
                 .mapToInt(Integer::parseInt)

@@ -111,7 +111,9 @@ final class RunLimits implements Supervisor, AutoCloseable {
         if (!call.isAlone() && (computedNanos > SHORT_NANOS || computedTooLong || waitedTooLong)) {
             throw new NotAlone();
         } else if (computedTooLong || waitedTooLong) {
-            throw exceeded((group.elapsedNanos == 0 ? "the script has " : "the scripts of the transaction have ")
+            boolean loads = call instanceof FunctionCall && call.has(LuaCall.LOAD_ONLY);
+            throw exceeded((loads ? "FUNCTION LOAD timeout: " : "")
+                    + (group.elapsedNanos == 0 ? "the script has " : "the scripts of the transaction have ")
                     + (computedTooLong ? "run longer than" : "run and waited " + WAIT_SECONDS_MAX + " s longer than")
                     + " the limit of " + TimeUnit.NANOSECONDS.toMillis(limitNanos) + " ms (--script-time-limit)");
         }

@@ -12,23 +12,36 @@ import java.util.Objects;
 /** The global variables of scripts: Lua's standard library with the changes of Redis, and Redis's libraries. */
 final class ScriptGlobals {
 
-    static final Globals ALL = create(false);
+    static final Globals ALL = new Globals(create(false));
 
-    /** They lack {@code KEYS} and {@code ARGV}, and have {@code redis.register_function}. */
-    static final Globals OF_LIBRARIES = create(true);
+    /** They differ between the load of a library and the call of a function. */
+    static final Globals OF_LIBRARIES = ofLibraries();
 
     private ScriptGlobals() {}
 
-    private static Globals create(boolean ofLibraries) {
+    /** As in Redis, so that Redis can load every library that Varve has. */
+    private static Globals ofLibraries() {
+        LuaTable redis = strict(RedisLibrary.createForLoad(), true);
+        redis.put(
+                "register_function",
+                Builtin.many(frame -> ScriptRun.of(frame).registry(frame).add(frame)));
+        LuaTable loading = strict(new LuaTable(), true);
+        loading.put("redis", redis);
+        loading.freeze();
+        LuaTable calling = create(true);
+        calling.freeze();
+        LuaTable globals = withIndex(new LuaTable(), Builtin.of(frame -> {
+            Object value = (ScriptRun.of(frame).isLoading() ? loading : calling).get(frame.get(2));
+            return value != null ? value : variableOfRun(frame, true);
+        }));
+        return new Globals(globals, calling);
+    }
+
+    /** @param ofLibraries true to leave out {@code KEYS} and {@code ARGV} */
+    private static LuaTable create(boolean ofLibraries) {
         LuaTable globals = StandardLibrary.create();
         globals.put("pcall", Builtin.many(ScriptGlobals::protectedCall));
-        LuaTable redis = RedisLibrary.create();
-        if (ofLibraries) {
-            redis.put(
-                    "register_function",
-                    Builtin.many(frame -> ScriptRun.of(frame).registry(frame).add(frame)));
-        }
-        globals.put("redis", redis);
+        globals.put("redis", RedisLibrary.create());
         globals.put("cjson", JsonLibrary.create());
         globals.put("cmsgpack", messagePack());
         globals.put("struct", StructLibrary.create());
@@ -40,10 +53,19 @@ final class ScriptGlobals {
         math.put("random", Builtin.number(frame -> ScriptRun.of(frame).random().next(frame)));
         math.put(
                 "randomseed", Builtin.many(frame -> ScriptRun.of(frame).random().seed((int) frame.integer(1))));
+        return strict(globals, ofLibraries);
+    }
+
+    /** Makes it an error to read a name that a table lacks. */
+    private static LuaTable strict(LuaTable table, boolean inLibrary) {
+        return withIndex(table, Builtin.of(frame -> variableOfRun(frame, inLibrary)));
+    }
+
+    private static LuaTable withIndex(LuaTable table, Builtin index) {
         LuaTable metatable = new LuaTable();
-        metatable.put("__index", Builtin.of(frame -> variableOfRun(frame, ofLibraries)));
-        globals.setMetatable(metatable);
-        return new Globals(globals);
+        metatable.put("__index", index);
+        table.setMetatable(metatable);
+        return table;
     }
 
     private static LuaTable messagePack() {

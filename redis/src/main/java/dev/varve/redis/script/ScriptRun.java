@@ -115,7 +115,6 @@ final class ScriptRun {
             throw overflow(e);
         }
         registry = null;
-        version3 = false;
         logLines.clear(); // Each call would repeat them.
         return loading;
     }
@@ -156,9 +155,6 @@ final class ScriptRun {
      * @throws CommandException if it is refused
      */
     LuaReply call(byte[][] all) {
-        if (registry != null) {
-            throw new CommandException("ERR only the functions of a library can call commands");
-        }
         meter.spend(COMMAND_STEPS);
         limits.checkTime();
         LuaReply reply = new LuaReply(meter, version3);
@@ -212,6 +208,10 @@ final class ScriptRun {
 
     private static CommandException notAllowed() {
         return new CommandException("ERR This Redis command is not allowed from script");
+    }
+
+    boolean isLoading() {
+        return registry != null;
     }
 
     Registry registry(Frame frame) {

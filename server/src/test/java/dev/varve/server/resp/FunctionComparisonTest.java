@@ -33,6 +33,10 @@ class FunctionComparisonTest {
             LOAD|#!lua name=a ; return +
             LOAD|#!lua name=a ; local x = y
             LOAD|#!lua name=a ; x = 1
+            LOAD|#!lua name=a ; local x = math
+            LOAD|#!lua name=a ; local x = _G
+            LOAD|#!lua name=a ; redis.call('ping')
+            LOAD|#!lua name=a ; redis.log(redis.LOG_DEBUG, ('x'):upper())
             LOAD|#!lua name=a ; R()
             LOAD|#!lua name=a ; R('f')
             LOAD|#!lua name=a ; R('f', 1)
@@ -69,6 +73,7 @@ class FunctionComparisonTest {
             LOAD|#!lua name=c ; local f = {error=function() error('no') end, keys=function() return KEYS end, register=function() R('x', 1) end} ; R('do', function(keys, args) return f[args[1]]() end)
             FCALL|do|0|error
             FCALL|do|0|keys
+            FCALL|do|0|register
             FCALL_RO|do|0
             FUNCTION|DELETE|C
             FUNCTION|DELETE|c

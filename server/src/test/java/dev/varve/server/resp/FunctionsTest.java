@@ -102,13 +102,13 @@ class FunctionsTest extends WaitingFixture {
 
         assertThat(other.call("FUNCTION", "RESTORE", dump)).isEqualTo("-ERR Function add already exists");
         assertThat(other.call("FUNCTION", "LOAD", "REPLACE", COUNTER + "redis.call('set', 'k', 1)"))
-                .contains("only the functions of a library can call commands");
+                .contains("nonexistent global variable 'call'");
         assertThat(other.call("FUNCTION", "LOAD", returning("a", "f".repeat(129), "1")))
                 .contains("the limit is 128");
         assertThat(other.call(
                         "FUNCTION",
                         "LOAD",
-                        "#!lua name=a\nfor i = 1, 17000 do redis.register_function('f' .. i, type) end"))
+                        "#!lua name=a\nfor i = 1, 17000 do redis.register_function('f' .. i, redis.log) end"))
                 .contains("the limit is 4194304");
 
         assertThat(call(other, "FUNCTION LIST WITHCODE")).isEqualTo(before);
@@ -128,6 +128,15 @@ class FunctionsTest extends WaitingFixture {
                 .isEqualTo("$1 a");
         assertThat(call(other, "FCALL b 0")).isEqualTo(":2");
         assertThat(call(other, "FUNCTION LIST WITHCODE")).contains(comment);
+    }
+
+    @Test
+    void anEndlessLoadEndsAtTheTimeLimit() throws Exception {
+        call(other, "CONFIG SET busy-reply-threshold 10");
+        String reply = other.call("FUNCTION", "LOAD", "#!lua name=a\nwhile true do end");
+        call(other, "CONFIG SET busy-reply-threshold 0");
+
+        assertThat(reply).startsWith("-ERR FUNCTION LOAD timeout");
     }
 
     @Test
