@@ -29,6 +29,7 @@ final class StreamReader {
     private final RdbInput in;
     private final Encoding encoding;
     private final Consumer<List<byte[]>> items;
+    private StreamId first = StreamId.MIN;
     private StreamId top = StreamId.MIN;
     private long length;
 
@@ -50,7 +51,7 @@ final class StreamReader {
             added = atLeast(length, in.length());
         }
         require(!lastId.isBefore(top), "the last id of a stream is before its newest entry");
-        in.repeat(this::group);
+        in.repeat(() -> group(lastId));
         if (encoding.includes(STREAM_WITH_PRODUCERS)) {
             skipProducers();
         }
@@ -89,6 +90,7 @@ final class StreamReader {
         node.next(); // The number of the entry's elements.
         if ((flags & StreamWriter.DELETED) == 0) {
             require(id.isAfter(top), "the entries of a stream are not in order");
+            first = length == 0 ? id : first;
             top = id;
             length++;
             items.accept(item);
@@ -102,10 +104,10 @@ final class StreamReader {
 
     // ---- Groups ----
 
-    private void group() {
+    private void group(StreamId lastId) {
         byte[] name = in.string();
         StreamId lastDelivered = id();
-        long entriesRead = encoding.includes(STREAM_WITH_COUNTERS) ? in.length() : Stream.UNKNOWN;
+        long entriesRead = encoding.includes(STREAM_WITH_COUNTERS) ? in.length() : entriesUpTo(lastDelivered, lastId);
         items.accept(
                 List.of(word("group"), name, lastDelivered.text(), Numbers.text(atLeast(Stream.UNKNOWN, entriesRead))));
         Map<StreamId, Delivery> pending = new TreeMap<>();
@@ -119,6 +121,14 @@ final class StreamReader {
             assign(name, new byte[0], pending);
         }
         require(pending.isEmpty(), "a pending entry has no consumer");
+    }
+
+    /** Counts the entries up to an id, if the ends of the stream show that. Redis stores the count since 7.0. */
+    private long entriesUpTo(StreamId id, StreamId lastId) {
+        if (length == 0 || id.equals(lastId)) {
+            return length;
+        }
+        return id.isBefore(first) ? 0 : id.equals(first) ? 1 : Stream.UNKNOWN;
     }
 
     private void consumer(byte[] group, Map<StreamId, Delivery> pending) {

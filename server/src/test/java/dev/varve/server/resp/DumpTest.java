@@ -83,6 +83,18 @@ class DumpTest {
     }
 
     @Test
+    void aGroupOfRedis6GetsItsCountOfReadEntries() throws Exception {
+        Sample stream = samples.stream()
+                .filter(sample -> sample.origin.equals("Redis 6.2") && sample.commands.contains("XGROUP CREATE k h $"))
+                .findFirst()
+                .orElseThrow();
+
+        redis.call("RESTORE", "k", "0", stream.dump);
+
+        assertThat(redis.call("XINFO", "GROUPS", "k")).endsWith("301-5 $12 entries-read :3 $3 lag :0");
+    }
+
+    @Test
     void theDumpsOfRealServersAreRestoredAndSurviveAnotherDump() throws Exception {
         for (Sample sample : samples) {
             redis.callAll(Stream.of(("DEL k;" + sample.commands).split(";", -1))
