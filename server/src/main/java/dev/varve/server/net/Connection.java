@@ -364,6 +364,11 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         noMoreRequests = true;
     }
 
+    /** Returns whether the connection is closed, or takes no further request, so that its client no longer reads. */
+    public final boolean isEnding() {
+        return noMoreRequests || !channel.isActive();
+    }
+
     /** Starts or stops reading from the socket. */
     public final void setReading(boolean wanted) {
         if (channel.config().isAutoRead() != wanted) {

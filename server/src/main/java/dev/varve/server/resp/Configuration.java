@@ -16,6 +16,7 @@ import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.admin.KeyEventsAdmin;
+import dev.varve.service.waits.Tracking;
 import dev.varve.storage.format.ClusterLevel;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -60,7 +61,12 @@ final class Configuration {
     private final NavigableMap<String, Setting> settings = new TreeMap<>();
 
     Configuration(
-            RespOptions options, int connectionsMax, Scripts scripts, SlowLog slow, Supplier<EventSetting> events) {
+            RespOptions options,
+            int connectionsMax,
+            Scripts scripts,
+            SlowLog slow,
+            Supplier<EventSetting> events,
+            Supplier<Tracking> tracking) {
         settings.put("appendonly", new Setting(() -> "yes", wanted -> {
             throw unchangeable("appendonly"); // Also "yes", as in version 0.2.
         }));
@@ -75,6 +81,10 @@ final class Configuration {
         settings.put(EVENTS, new Setting(() -> events.get().shown(), _ -> () -> {}));
         number("lua-time-limit", scripts::timeLimitMillis, scripts::setTimeLimitMillis);
         number("busy-reply-threshold", scripts::timeLimitMillis, scripts::setTimeLimitMillis);
+        number(
+                "tracking-table-max-keys",
+                () -> tracking.get().keysMax(),
+                keys -> tracking.get().setKeysMax(keys));
         fixed("slowlog-max-len", Integer.toString(SlowLog.CAPACITY));
         number(
                 SLOWER_THAN,

@@ -48,6 +48,9 @@ class PipedCommand extends RespConnection.Reply {
     /** Whether the command forms a pipeline of its own. */
     boolean alone;
 
+    /** Whether invalidations wait for its reply. */
+    boolean isTracked;
+
     /** Whether its operations are sent in their complete form. */
     boolean complete;
 

@@ -14,6 +14,7 @@ import dev.varve.server.net.PortSecurity;
 import dev.varve.server.net.Services;
 import dev.varve.server.traffic.SlowLog;
 import dev.varve.service.SizeLimits;
+import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.Questions.Topic;
 import dev.varve.storage.format.ClusterLevel;
 import java.nio.charset.StandardCharsets;
@@ -65,6 +66,7 @@ final class RespServer extends PortContext {
 
     private volatile int port;
     private volatile long savedSeconds;
+    private volatile long savedWrites;
     private volatile Counts atReset = new Counts(0, 0);
 
     /** Null until the store is open. */
@@ -89,7 +91,8 @@ final class RespServer extends PortContext {
                 connectionsMax,
                 scripts,
                 slowLog(),
-                () -> admin().keyEvents().known());
+                () -> admin().keyEvents().known(),
+                () -> services().waits().tracking());
         this.nodeCounts = new NodeCounts(loops.metrics(), loops.network().now());
         this.runId = runId(wallClock.instant(), loops.network().now());
         this.commandCounts = new CommandCounts(loops.metrics());
@@ -296,6 +299,13 @@ final class RespServer extends PortContext {
     void saved() {
         long now = wallClock.instant().getEpochSecond();
         savedSeconds = savedSeconds() < now ? now : now + 1;
+        ClusterAdmin.LogStatus log = admin().logStatus();
+        savedWrites = log == null ? 0 : log.writes();
+    }
+
+    /** The writes since the last command that saves. A store that is opened again counts from 0. */
+    long writesSinceSave(ClusterAdmin.LogStatus log) {
+        return Math.max(0, log.writes() - savedWrites);
     }
 
     /** The time of the last write in a checkpoint of this node, or of a later save, in seconds since 1970. */

@@ -11,6 +11,7 @@ import dev.varve.service.Permission;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.waits.Channels;
 import dev.varve.service.waits.SubscriptionKind;
+import dev.varve.service.waits.Tracking;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
@@ -208,6 +209,7 @@ final class ServerInfo {
                 ? constant
                 : constant
                         + lines(
+                                "rdb_changes_since_last_save:" + server.writesSinceSave(log),
                                 "rdb_last_save_time:" + TimeUnit.MICROSECONDS.toSeconds(log.checkpointMicros()),
                                 "aof_last_write_status:" + (log.takesWrites() ? "ok" : "err"),
                                 "aof_current_size:" + log.bytes(),
@@ -219,6 +221,7 @@ final class ServerInfo {
         NodeCounts node = server.nodeCounts();
         NodeCounts.Rates rates = node.rates();
         Channels channels = server.services().waits().channels();
+        Tracking.Size tracked = server.services().waits().tracking().size();
         return lines(
                 "total_connections_received:" + counts.connections(),
                 "total_commands_processed:" + node.requests(),
@@ -235,6 +238,9 @@ final class ServerInfo {
                 "pubsub_channels:" + channels.count(SubscriptionKind.CHANNEL),
                 "pubsub_patterns:" + channels.count(SubscriptionKind.PATTERN),
                 "pubsubshard_channels:" + channels.count(SubscriptionKind.SHARD_CHANNEL),
+                "tracking_total_keys:" + tracked.keys(),
+                "tracking_total_items:" + tracked.items(),
+                "tracking_total_prefixes:" + tracked.prefixes(),
                 "total_error_replies:" + server.commandCounts().errorReplies(),
                 "total_reads_processed:" + node.of(Tally.SOCKET_READS));
     }

@@ -9,9 +9,14 @@ import dev.varve.service.ServiceException;
 import dev.varve.service.waits.Tracking;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Deque;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
+import java.util.SequencedSet;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -35,13 +40,33 @@ final class TrackingClient implements Tracking.Cache {
     private static final long BEHIND_BYTES_MAX = 32 << 20;
 
     private static final int KEY_BYTES = 64;
+    private static final int NAME_HEAD_BYTES = 16;
 
     /** Stands for all keys. No key is empty. */
     private static final byte[] ALL = {};
 
-    /** @param after the number of {@link #answered} commands from which it may be sent */
+    /** So many changes of the client's own are remembered until the log reports them. */
+    private static final int OWN_MAX = 256;
+
+    /**
+     * An invalidation that waits.
+     *
+     * @param revision see {@link Tracking.Change}
+     * @param after the number of {@link #answered} commands from which it may be sent
+     */
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
-    private record Held(byte[] key, long after) {}
+    private record Held(byte[] key, long revision, long after) {}
+
+    /** A change that the client has made. Two shards can have writes with the same revision. */
+    private record Own(int keyHash, long revision) {
+
+        static Own of(byte[] key, long revision) {
+            return new Own(Arrays.hashCode(key), revision);
+        }
+    }
+
+    /** The invalidations of one write and one prefix share a message. */
+    private record Group(long revision, long after, String prefix) {}
 
     private final RespConnection connection;
     private final Tracking.Tracker tracker;
@@ -63,6 +88,9 @@ final class TrackingClient implements Tracking.Cache {
     /** The commands that invalidations must not overtake, in order. */
     private final Deque<PipedCommand> unanswered = new ArrayDeque<>(2);
 
+    /** The changes whose reports need no invalidation, with the oldest one first. */
+    private final SequencedSet<Own> own = new LinkedHashSet<>();
+
     private long answered;
     private final Deque<Held> held = new ArrayDeque<>(2);
     private long heldBytes;
@@ -70,7 +98,7 @@ final class TrackingClient implements Tracking.Cache {
 
     /** What other threads have reported. */
     @GuardedBy("this")
-    private List<byte[]> reported = new ArrayList<>();
+    private List<Tracking.Change> reported = new ArrayList<>();
 
     @GuardedBy("this")
     private int reportedBytes;
@@ -133,7 +161,7 @@ final class TrackingClient implements Tracking.Cache {
 
     /**
      * Tracks what a command reads, before it runs. The keys that it changes are invalidated with its reply, since the
-     * log would report them only a moment later.
+     * log would report them only a moment later. With {@code NOLOOP} they stay tracked.
      */
     void runs(PipedCommand command) {
         use(command.caller);
@@ -146,6 +174,7 @@ final class TrackingClient implements Tracking.Cache {
         long after = answered + unanswered.size() + 1;
         boolean matters = false;
         for (Operation operation : command.direct.operations()) {
+            matters |= !operation.deletedRanges().isEmpty();
             List<byte[]> changed = operation.onlyReads() ? List.of() : operation.changedKeys();
             for (byte[] key : changed.isEmpty() ? operation.keys() : List.<byte[]>of()) {
                 matters = true;
@@ -158,12 +187,42 @@ final class TrackingClient implements Tracking.Cache {
             for (byte[] key : changed) {
                 if (!options.noLoop() && tracker.forget(key)) {
                     matters = true;
-                    hold(key, after);
+                    hold(key, 0, after);
                 }
+            }
+            if (options.noLoop() && !operation.onlyReads()) {
+                matters = true;
+                knownChanges(operation).forEach(tracker::keep);
             }
         }
         if (matters) {
+            command.isTracked = true;
             unanswered.add(command);
+        }
+    }
+
+    /** Returns the keys of a write for which the log's report is needless, or unwanted. A script only names keys. */
+    private List<byte[]> knownChanges(Operation operation) {
+        if (operation.onlyReads()) {
+            return List.of();
+        } else if (options.noLoop()) {
+            return operation.changedKeys().isEmpty() ? operation.keys() : operation.changedKeys();
+        }
+        return options.mode() == TrackingOptions.Mode.BCAST ? operation.changedKeys() : List.of();
+    }
+
+    /** Called when commands have changed something, before their replies. */
+    void wrote(List<PipedCommand> commands, long revision) {
+        for (PipedCommand command : commands) {
+            // A blocking command has not passed through runs().
+            List<Operation> operations = command.isTracked ? command.direct.operations() : List.of();
+            for (Operation operation : operations) {
+                for (byte[] key : knownChanges(operation)) {
+                    if (own.add(Own.of(key, revision)) && own.size() > OWN_MAX) {
+                        own.removeFirst();
+                    }
+                }
+            }
         }
     }
 
@@ -200,23 +259,25 @@ final class TrackingClient implements Tracking.Cache {
     // ---- From any thread ----
 
     @Override
-    public synchronized void changed(byte[] key) {
+    public synchronized void changed(List<Tracking.Change> changes) {
         if (reported.isEmpty()) {
             connection.later(this::takeReported);
         }
-        reportedBytes += KEY_BYTES + key.length;
-        if (reportedBytes > WAITING_BYTES_MAX || key.length == 0) {
-            reported.clear();
-            reportedBytes = 0;
-            reported.add(ALL);
-        } else {
-            reported.add(key);
+        for (Tracking.Change change : changes) {
+            reportedBytes += KEY_BYTES + change.key().length;
+            if (reportedBytes > WAITING_BYTES_MAX || change.key().length == 0) {
+                reported.clear();
+                reportedBytes = 0;
+                reported.add(new Tracking.Change(ALL, 0));
+            } else {
+                reported.add(change);
+            }
         }
     }
 
     @Override
     public void allChanged() {
-        changed(ALL);
+        changed(List.of(new Tracking.Change(ALL, 0)));
     }
 
     @Override
@@ -227,26 +288,26 @@ final class TrackingClient implements Tracking.Cache {
     // ---- Invalidations ----
 
     private void takeReported() {
-        List<byte[]> keys;
+        List<Tracking.Change> changes;
         synchronized (this) {
-            keys = reported;
+            changes = reported;
             reported = new ArrayList<>();
             reportedBytes = 0;
         }
         if (!closed) {
-            keys.forEach(key -> hold(key, answered + unanswered.size()));
+            changes.forEach(change -> hold(change.key(), change.revision(), answered + unanswered.size()));
             sendHeld();
             connection.flush();
         }
     }
 
-    private void hold(byte[] key, long after) {
+    private void hold(byte[] key, long revision, long after) {
         boolean overflows = heldBytes > WAITING_BYTES_MAX;
         if (overflows) {
             held.clear();
             heldBytes = 0;
         }
-        held.add(new Held(overflows ? ALL : key, after));
+        held.add(overflows ? new Held(ALL, 0, after) : new Held(key, revision, after));
         heldBytes += KEY_BYTES + held.getLast().key.length;
     }
 
@@ -255,42 +316,56 @@ final class TrackingClient implements Tracking.Cache {
             return;
         }
         tick();
-        List<byte[]> names = new ArrayList<>();
+        List<List<byte[]>> messages = new ArrayList<>();
+        Map<Group, List<byte[]>> groups = new LinkedHashMap<>();
         while (!held.isEmpty() && held.getFirst().after <= answered) {
-            byte[] key = held.remove().key;
-            heldBytes -= KEY_BYTES + key.length;
-            if (key.length == 0) {
-                names.add(ALL);
-            } else if (caller.mayReadUnder(key)) {
-                Database database = databaseOf(key);
-                byte[] name = database.name(key);
-                names.addAll(
-                        name.length == 0
-                                ? List.of(key)
-                                : usesFullNames && database.number() != 0 ? List.of(name, key) : List.of(name));
+            Held next = held.remove();
+            heldBytes -= KEY_BYTES + next.key.length;
+            if (next.key.length == 0) {
+                messages.add(List.of());
+            } else if (caller.mayReadUnder(next.key) && !own.contains(Own.of(next.key, next.revision))) {
+                for (byte[] name : names(next.key)) {
+                    if (options.mode() == TrackingOptions.Mode.BCAST) {
+                        Group group = new Group(next.revision, next.after, options.prefixOf(name));
+                        groups.computeIfAbsent(group, _ -> new ArrayList<>()).add(name);
+                    } else {
+                        messages.add(List.of(name));
+                    }
+                }
             }
         }
+        messages.addAll(groups.values());
         connection.holdInvalidations(heldBytes);
-        if (!names.isEmpty()) {
-            send(names);
+        if (!messages.isEmpty()) {
+            send(messages);
         }
+    }
+
+    /** Returns the names under which the client may have cached a key. */
+    private List<byte[]> names(byte[] key) {
+        Database database = databaseOf(key);
+        byte[] name = database.name(key);
+        if (name.length == 0) {
+            return List.of(key);
+        }
+        return usesFullNames && database.number() != 0 ? List.of(name, key) : List.of(name);
     }
 
     private Database databaseOf(byte[] key) {
         return Database.ofKey(key, connection.database().count());
     }
 
-    private void send(List<byte[]> names) {
+    /** @param messages the names in each message; none for all keys */
+    private void send(List<List<byte[]>> messages) {
         RespConnection receiver = target;
         if (receiver == null) {
-            write(connection, names);
+            write(connection, messages);
             return;
         }
         String user = Clients.property(connection, "login");
         receiver.later(() -> {
-            if (receiver.channel().isActive()
-                    && Clients.property(receiver, "login").equals(user)) {
-                write(receiver, names);
+            if (!receiver.isEnding() && Clients.property(receiver, "login").equals(user)) {
+                write(receiver, messages);
                 receiver.flush();
             } else {
                 connection.later(this::targetLost);
@@ -299,22 +374,27 @@ final class TrackingClient implements Tracking.Cache {
     }
 
     /** Runs on the event loop of the receiver. As in Redis, RESP2 has invalidations only for subscribers. */
-    private static void write(RespConnection receiver, List<byte[]> names) {
+    private static void write(RespConnection receiver, List<List<byte[]>> messages) {
         boolean version3 = receiver.session().version3();
         if (receiver.unsentBytes() >= BEHIND_BYTES_MAX) {
             abort(receiver, "it is more than " + BEHIND_BYTES_MAX + " bytes behind");
         } else if (version3 || receiver.isSubscribed()) {
-            names.forEach(name -> receiver.push(KEY_BYTES + name.length, out -> {
+            messages.forEach(names -> receiver.push(sizeBytes(names), out -> {
                 out.push(version3 ? 2 : 3);
                 (version3 ? List.of("invalidate") : List.of("message", Tracking.CHANNEL)).forEach(out::bulk);
-                if (name.length == 0) {
+                if (names.isEmpty()) {
                     out.nil();
                 } else {
-                    out.array(1);
-                    out.bulk(name);
+                    out.array(names.size());
+                    names.forEach(out::bulk);
                 }
             }));
         }
+    }
+
+    private static int sizeBytes(List<byte[]> names) {
+        return KEY_BYTES
+                + names.stream().mapToInt(name -> NAME_HEAD_BYTES + name.length).sum();
     }
 
     private void targetLost() {

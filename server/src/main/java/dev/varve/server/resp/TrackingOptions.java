@@ -3,6 +3,7 @@ package dev.varve.server.resp;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.service.waits.Tracking;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -59,6 +60,13 @@ record TrackingOptions(Mode mode, boolean noLoop, long redirect, List<String> pr
         List<String> present = before == null ? List.of() : before.prefixes;
         return new TrackingOptions(
                 mode, noLoop, redirect, join(present, mode == Mode.BCAST && added.isEmpty() ? List.of("") : added));
+    }
+
+    /** Returns the prefix with which a name begins; an empty one if there is none. */
+    String prefixOf(byte[] name) {
+        String start =
+                new String(name, 0, Math.min(name.length, Tracking.PREFIX_BYTES_MAX), StandardCharsets.ISO_8859_1);
+        return prefixes.stream().filter(start::startsWith).findFirst().orElse("");
     }
 
     private static String prefix(Arguments arguments, int index) {

@@ -310,6 +310,10 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
         inFlight = false;
         if (revision > 0 && home != null) {
             connection.plans().wrote(home, revision);
+            TrackingClient tracking = connection.tracking();
+            if (tracking != null) {
+                tracking.wrote(commands, revision);
+            }
         }
         Result refusal = results == null ? DONE : results.getFirst();
         if (isOver()) {

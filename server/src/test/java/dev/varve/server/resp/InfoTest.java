@@ -138,6 +138,18 @@ class InfoTest extends WaitingFixture {
     }
 
     @Test
+    void theWritesSinceTheLastSaveAreCounted() throws Exception {
+        for (int i = 0; i < 20; i++) {
+            call(other, "INCR n");
+        }
+        assertThat(figure("rdb_changes_since_last_save")).isGreaterThanOrEqualTo(20);
+
+        call(other, "SAVE");
+
+        assertThat(figure("rdb_changes_since_last_save")).isLessThan(20); // The server writes too.
+    }
+
+    @Test
     void theKeyspaceCountsKeysAndNeitherMembersNorVersions() throws Exception {
         call(other, "RPUSH jobs" + " job".repeat(3000));
         RedisSocket client = connect();

@@ -6,6 +6,8 @@ import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Client-side caching on one server. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -72,6 +74,64 @@ class TrackingTest extends WaitingFixture {
 
         for (String reply : List.of("+OK", invalidation("k"), "+PONG")) {
             assertThat(next(client)).isEqualTo(reply);
+        }
+    }
+
+    @Test
+    void aWriteThatTheReadHasSeenInvalidatesNothing() throws Exception {
+        RedisSocket client = tracking(connect(), "");
+        for (int i = 0; i < 10; i++) {
+            call(other, "SET k" + i + " 1");
+            assertThat(call(client, "GET k" + i)).isEqualTo("1");
+        }
+
+        call(other, "SET k9 2");
+
+        assertThat(next(client)).isEqualTo(invalidation("k9"));
+        assertThat(call(other, "INFO stats")).contains("tracking_total_keys:9\r", "tracking_total_items:9\r");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"NOLOOP", "NOLOOP BCAST"})
+    void noLoopLeavesOutOnlyTheClientsOwnChanges(String options) throws Exception {
+        RedisSocket client = tracking(connect(), options);
+        call(client, "MGET plain scripted end");
+
+        assertThat(call(client, "SET plain 1")).isEqualTo("+OK");
+        assertThat(call(client, "EVAL return(redis.call('incr',KEYS[1])) 1 scripted"))
+                .isEqualTo(":1");
+        call(other, "SET end 1");
+        assertThat(next(client)).isEqualTo(invalidation("end"));
+
+        assertThat(call(client, "SETNX plain 2")).isEqualTo(":0");
+        for (String key : List.of("plain", "scripted")) {
+            call(other, "INCR " + key);
+            assertThat(next(client)).isEqualTo(invalidation(key));
+        }
+    }
+
+    @Test
+    void aBroadcastHasOneMessageForEachWriteAndPrefix() throws Exception {
+        RedisSocket client = tracking(connect(), "BCAST PREFIX a PREFIX b");
+
+        assertThat(call(client, "MSET a1 1 a2 1")).isEqualTo("+OK");
+        assertThat(next(client)).isEqualTo(">2 invalidate *2 a1 a2");
+        call(other, "MSET a3 1 a4 1 b1 1 c1 1");
+
+        assertThat(List.of(next(client), next(client))).containsExactly(">2 invalidate *2 a3 a4", invalidation("b1"));
+    }
+
+    @Test
+    void theNumberOfKeysHasALimit() throws Exception {
+        RedisSocket client = tracking(connect(), "");
+        call(client, "MGET a b c");
+        try {
+            assertThat(call(other, "CONFIG SET tracking-table-max-keys 2")).isEqualTo("+OK");
+            assertThat(next(client)).isEqualTo(invalidation("a"));
+            assertThat(call(client, "EXISTS d")).isEqualTo(":0");
+            assertThat(next(client)).isEqualTo(invalidation("b"));
+        } finally {
+            call(other, "CONFIG SET tracking-table-max-keys 1000000");
         }
     }
 
@@ -144,6 +204,27 @@ class TrackingTest extends WaitingFixture {
 
         assertThat(next(client)).isEqualTo(">2 tracking-redir-broken :" + id);
         assertThat(call(client, "CLIENT TRACKINGINFO")).contains("on broken_redirect redirect :" + id);
+    }
+
+    @Test
+    void aTargetThatHasSentQuitIsReportedAsLost() throws Exception {
+        RedisSocket target = connect();
+        String id = call(target, "CLIENT ID").substring(1);
+        RedisSocket client = tracking(connect(), "REDIRECT " + id);
+        call(client, "GET k");
+
+        call(target, "QUIT"); // Its socket stays open.
+        call(other, "SET k 1");
+
+        assertThat(next(client)).isEqualTo(">2 tracking-redir-broken :" + id);
+    }
+
+    @Test
+    void anOwnFlushIsInvalidatedAfterItsReply() throws Exception {
+        RedisSocket client = tracking(connect(), "");
+        for (int i = 0; i < 10; i++) {
+            assertThat(List.of(call(client, "FLUSHALL"), next(client))).containsExactly("+OK", ALL);
+        }
     }
 
     @Test

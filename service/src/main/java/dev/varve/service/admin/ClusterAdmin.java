@@ -125,10 +125,11 @@ public final class ClusterAdmin {
     /**
      * The state of this node's log, or of all its logs if it has shards.
      *
+     * @param writes the writes that were committed since the stores were opened
      * @param pendingBytes the size of the writes that wait for their commit
      * @param checkpointMicros see {@link ClusterAdmin#checkpointMicros}
      */
-    public record LogStatus(boolean takesWrites, long bytes, long pendingBytes, long checkpointMicros) {}
+    public record LogStatus(boolean takesWrites, long bytes, long writes, long pendingBytes, long checkpointMicros) {}
 
     /** Returns the state of the log, or null while another store replaces this one. */
     public @Nullable LogStatus logStatus() {
@@ -138,6 +139,7 @@ public final class ClusterAdmin {
             return new LogStatus(
                     stores.stream().allMatch(store -> store.health().state() == Health.State.OK),
                     stats.stream().mapToLong(StoreStats::logBytes).sum(),
+                    stats.stream().mapToLong(StoreStats::writes).sum(),
                     stats.stream().mapToLong(StoreStats::pendingBytes).sum(),
                     checkpointMicros());
         } catch (StoreException | ServiceException e) {

@@ -56,6 +56,9 @@ final class LogFollower implements AutoCloseable {
         /** Returns what the writes are shown to. */
         WriteVisitor visitor();
 
+        /** The visitor has seen a record of the write with this commit revision. */
+        default void recordEnded(long revision) {}
+
         /** Returns whether the listener needs another round soon, even without a write or a task. */
         default boolean hasWork() {
             return false;
@@ -254,6 +257,7 @@ final class LogFollower implements AutoCloseable {
             feed.refresh();
             while (!thread.isStopping() && feed.next(listener.visitor())) {
                 position++;
+                listener.recordEnded(feed.commitRevision());
             }
             if (begins && feed.position() != ShardFeed.NOW) {
                 failing = false;

@@ -8,17 +8,21 @@ import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.Interest;
 import dev.varve.service.feeds.ShardLogs;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteVisitor;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.SequencedMap;
 import java.util.SequencedSet;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -28,8 +32,8 @@ import org.jspecify.annotations.Nullable;
  * The keys that the clients of a node cache. It follows the log, so it reports a write on any node and by any protocol.
  * A key is tracked <em>before</em> it is read. So a write that the read misses finds the key here. Thread-safe.
  *
- * <p>The keys take at most half of the {@link WaitingMemory}. Beyond that, the tenant with the most loses old ones,
- * which are reported as changed.
+ * <p>The keys take at most half of the {@link WaitingMemory}, and their number has a limit too. Beyond either, the
+ * tenant with the most loses old ones, which are reported as changed.
  */
 public final class Tracking implements AutoCloseable {
 
@@ -42,11 +46,29 @@ public final class Tracking implements AutoCloseable {
     /** The memory of a client's key or prefix besides its name. */
     private static final int ENTRY_BYTES = 256;
 
+    /** So many keys of a write are reported together. Earlier keys of a larger write are reported without revision. */
+    private static final int BATCH_KEYS_MAX = 256;
+
+    /**
+     * A key that has changed, or is not tracked any more.
+     *
+     * @param key the name that the store gives it
+     * @param revision the commit revision of the write, if its next change will be reported too; otherwise 0
+     */
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    public record Change(byte[] key, long revision) {}
+
+    /**
+     * The size of the table.
+     *
+     * @param items the pairs of a key and a client
+     */
+    public record Size(int keys, long items, int prefixes) {}
+
     /** Receives what a client must drop. It is called on any thread, under a lock, and must not block. */
     public interface Cache {
 
-        /** A key has changed, or is not tracked any more. It has the name that the store gives it. */
-        void changed(byte[] key);
+        void changed(List<Change> changes);
 
         void allChanged();
 
@@ -54,6 +76,7 @@ public final class Tracking implements AutoCloseable {
         void lost(String reason);
     }
 
+    private final ShardLogs logs;
     private final WaitingMemory memory;
     private final int databases;
     private final LogFollower follower;
@@ -69,9 +92,11 @@ public final class Tracking implements AutoCloseable {
     private final Map<Tenant, SequencedSet<Tracker>> byTenant = new HashMap<>();
 
     private volatile int count;
+    private volatile long keysMax = 1_000_000;
 
     /** @param databases the number of Redis databases. A prefix applies to the names in each of them */
     Tracking(ShardLogs logs, WaitingMemory memory, int databases) {
+        this.logs = logs;
         this.memory = memory;
         this.databases = databases;
         this.follower = new LogFollower("varve-tracking", logs, Interest.Kind.KEYS, new Changes());
@@ -80,6 +105,54 @@ public final class Tracking implements AutoCloseable {
     /** The number of clients with a tracker. */
     public int count() {
         return count;
+    }
+
+    public synchronized Size size() {
+        long items = trackers.stream().mapToLong(tracker -> tracker.keys.size()).sum();
+        return new Size(byKey.size(), items, byPrefix.size());
+    }
+
+    /** The limit for the number of different keys; 0 for none. */
+    public long keysMax() {
+        return keysMax;
+    }
+
+    public synchronized void setKeysMax(long limit) {
+        keysMax = limit;
+        evictBeyondLimit();
+    }
+
+    private void evictBeyondLimit() {
+        while (keysMax > 0 && byKey.size() > keysMax) {
+            if (!evict()) {
+                return;
+            }
+        }
+    }
+
+    /** Drops the oldest key of one of the heaviest tenant's clients, which take turns. */
+    private boolean evict() {
+        Tenant heaviest = keyBytes.heaviest();
+        SequencedSet<Tracker> own = heaviest == null ? null : byTenant.get(heaviest);
+        if (own == null) {
+            return false;
+        }
+        Tracker victim = own.getFirst();
+        String name = victim.keys.sequencedKeySet().getFirst();
+        own.addLast(victim);
+        victim.drop(name);
+        victim.cache.changed(List.of(new Change(Names.bytes(name), 0)));
+        return true;
+    }
+
+    /** Returns a revision that every later read of a caching client includes. */
+    private long appliedRevision() {
+        try {
+            long revision = logs.served().replica().store().revision();
+            return logs.isSharded() ? 0 : revision;
+        } catch (StoreException e) { // The store is being replaced.
+            return 0;
+        }
     }
 
     /** Creates the tracker of a client, which must be {@linkplain Tracker#start started} and closed. */
@@ -120,8 +193,11 @@ public final class Tracking implements AutoCloseable {
         private final Tenant tenant;
         private Caller caller;
 
-        /** The least recently read one is the first. */
-        private SequencedSet<String> keys = new LinkedHashSet<>();
+        /** Each key has a revision that all its reads include. The least recently read key is the first. */
+        private SequencedMap<String, Long> keys = new LinkedHashMap<>();
+
+        /** The keys that stay tracked at their next change. */
+        private Set<String> kept = new HashSet<>();
 
         private final List<String> prefixes = new ArrayList<>(0);
         private boolean closed;
@@ -173,24 +249,51 @@ public final class Tracking implements AutoCloseable {
         /** Reports the next change of a key, which the client is about to read. */
         public void track(byte[] key) {
             String name = Names.of(key);
+            long applied = appliedRevision();
             synchronized (Tracking.this) {
                 if (closed || !caller.mayReadUnder(key)) {
                     return;
-                } else if (!keys.contains(name)) {
+                } else if (!keys.containsKey(name)) {
                     if (!reserve(bytes(name))) {
-                        cache.changed(key);
+                        cache.changed(List.of(new Change(key, 0)));
                         return;
                     }
                     byKey.computeIfAbsent(name, _ -> new HashSet<>(2)).add(this);
                     byTenant.computeIfAbsent(tenant, _ -> new LinkedHashSet<>()).add(this);
                 }
-                keys.addLast(name);
+                keys.putLast(name, keys.getOrDefault(name, applied));
+                evictBeyondLimit();
             }
+        }
+
+        /** Keeps a key tracked beyond its next change, so that the client may ignore that change. */
+        public void keep(byte[] key) {
+            String name = Names.of(key);
+            synchronized (Tracking.this) {
+                if (keys.containsKey(name)) {
+                    kept.add(name);
+                }
+            }
+        }
+
+        /**
+         * Returns what to report of a write to a tracked key; null if the client has read the key only afterwards.
+         *
+         * @param revision 0 if it is unknown
+         */
+        private @Nullable Change written(String name, byte[] key, long revision) {
+            if (revision != 0 && revision <= keys.getOrDefault(name, 0L)) {
+                return null;
+            } else if (kept.remove(name)) {
+                return new Change(key, revision);
+            }
+            drop(name);
+            return new Change(key, 0);
         }
 
         private boolean reserve(long bytes) {
             while (keyBytes.used() + bytes > memory.capacityBytes() / 2) {
-                if (!evict(keyBytes.heaviest())) {
+                if (!evict()) {
                     return false;
                 }
             }
@@ -200,20 +303,6 @@ public final class Tracking implements AutoCloseable {
                 return false;
             }
             keyBytes.charge(tenant, bytes);
-            return true;
-        }
-
-        /** Drops the oldest key of one of a tenant's clients, which take turns. */
-        private boolean evict(@Nullable Tenant heaviest) {
-            SequencedSet<Tracker> own = heaviest == null ? null : byTenant.get(heaviest);
-            if (own == null) {
-                return false;
-            }
-            Tracker victim = own.getFirst();
-            String name = victim.keys.getFirst();
-            own.addLast(victim);
-            victim.drop(name);
-            victim.cache.changed(Names.bytes(name));
             return true;
         }
 
@@ -230,28 +319,30 @@ public final class Tracking implements AutoCloseable {
         }
 
         private boolean drop(String name) {
-            if (!keys.remove(name)) {
+            if (keys.remove(name) == null) {
                 return false;
             }
+            kept.remove(name);
             remove(byKey, name, this);
             keyBytes.release(tenant, bytes(name));
             memory.release(tenant, bytes(name));
             if (keys.isEmpty()) {
-                keys = new LinkedHashSet<>(); // A set never shrinks its table.
+                keys = new LinkedHashMap<>(); // A map never shrinks its table.
+                kept = new HashSet<>();
                 remove(byTenant, tenant, this);
             }
             return true;
         }
 
         private void flush() {
-            List.copyOf(keys).forEach(this::drop);
+            List.copyOf(keys.keySet()).forEach(this::drop);
             cache.allChanged();
         }
 
         public void close() {
             synchronized (Tracking.this) {
                 closed = true;
-                List.copyOf(keys).forEach(this::drop);
+                List.copyOf(keys.keySet()).forEach(this::drop);
                 for (String prefix : prefixes) {
                     prefixesOfLength[prefix.length()]--;
                     remove(byPrefix, prefix, this);
@@ -267,6 +358,9 @@ public final class Tracking implements AutoCloseable {
     /** Connects the log with the trackers. */
     private final class Changes implements LogFollower.Listener, WriteVisitor {
 
+        /** The keys of the present record. Its revision is known only at its end. */
+        private final List<byte[]> batch = new ArrayList<>();
+
         @Override
         public void put(byte[] key, boolean isHead, Supplier<byte[]> value) {
             changed(key);
@@ -278,19 +372,43 @@ public final class Tracking implements AutoCloseable {
         }
 
         private void changed(byte[] key) {
-            String name = Names.of(key);
+            if (batch.size() == BATCH_KEYS_MAX) {
+                recordEnded(0);
+            }
+            batch.add(key);
+        }
+
+        @Override
+        public void recordEnded(long revision) {
+            Map<Tracker, List<Change>> reports = new HashMap<>();
             synchronized (Tracking.this) {
-                for (Tracker tracker : List.copyOf(byKey.getOrDefault(name, Set.of()))) {
-                    tracker.drop(name);
-                    tracker.cache.changed(key);
-                }
-                if (!byPrefix.isEmpty()) {
-                    withPrefixOf(
+                for (byte[] key : batch) {
+                    collect(
                             key,
-                            all -> all.stream()
-                                    .filter(tracker -> tracker.caller.mayReadUnder(key))
-                                    .forEach(tracker -> tracker.cache.changed(key)));
+                            revision,
+                            (tracker, change) -> reports.computeIfAbsent(tracker, _ -> new ArrayList<>())
+                                    .add(change));
                 }
+                reports.forEach((tracker, changes) -> tracker.cache.changed(changes));
+            }
+            batch.clear();
+        }
+
+        private void collect(byte[] key, long revision, BiConsumer<Tracker, Change> receiver) {
+            String name = Names.of(key);
+            for (Tracker tracker : List.copyOf(byKey.getOrDefault(name, Set.of()))) {
+                Change change = tracker.written(name, key, revision);
+                if (change != null) {
+                    receiver.accept(tracker, change);
+                }
+            }
+            if (!byPrefix.isEmpty()) {
+                Change change = new Change(key, revision);
+                withPrefixOf(
+                        key,
+                        all -> all.stream()
+                                .filter(tracker -> tracker.caller.mayReadUnder(key))
+                                .forEach(tracker -> receiver.accept(tracker, change)));
             }
         }
 
@@ -342,6 +460,7 @@ public final class Tracking implements AutoCloseable {
         }
 
         private void loseAll(String reason) {
+            batch.clear();
             synchronized (Tracking.this) {
                 for (Tracker tracker : List.copyOf(trackers)) {
                     tracker.close();
