@@ -65,6 +65,8 @@ module dev.varve.cli {
             info.picocli;
     opens dev.varve.cli.inspect to
             info.picocli;
+    opens dev.varve.cli.quota to
+            info.picocli;
     opens dev.varve.cli.server to
             info.picocli;
     opens dev.varve.cli.shards to

@@ -10,6 +10,7 @@ module dev.varve.commands {
     exports dev.varve.commands.events;
     exports dev.varve.commands.functions;
     exports dev.varve.commands.operations;
+    exports dev.varve.commands.quotas;
     exports dev.varve.commands.shards;
     exports dev.varve.commands.sharing;
     exports dev.varve.commands.users;

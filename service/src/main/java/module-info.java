@@ -17,6 +17,7 @@ module dev.varve.service {
     exports dev.varve.service.feeds;
     exports dev.varve.service.insight;
     exports dev.varve.service.journal;
+    exports dev.varve.service.quotas;
     exports dev.varve.service.waits;
     exports dev.varve.service.watch;
 }

@@ -12,6 +12,7 @@ import dev.varve.cli.insight.SlowCommand;
 import dev.varve.cli.insight.TopCommand;
 import dev.varve.cli.inspect.InspectCommand;
 import dev.varve.cli.inspect.VerifyCommand;
+import dev.varve.cli.quota.QuotaCommand;
 import dev.varve.cli.server.ServeCommand;
 import dev.varve.cli.server.StopSignal;
 import dev.varve.cli.shards.ShardsCommand;
@@ -104,6 +105,7 @@ public final class Main implements Callable<Integer> {
         COMMANDS.put("du", DuCommand::new);
         COMMANDS.put("cluster", ClusterCommand::with);
         COMMANDS.put("shards", ShardsCommand::with);
+        COMMANDS.put("quota", QuotaCommand::with);
         COMMANDS.put("user", UserCommand::with);
         COMMANDS.put("whoami", WhoamiCommand::new);
         COMMANDS.put("secret", SecretCommand::new);

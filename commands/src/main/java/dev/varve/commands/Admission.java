@@ -63,6 +63,9 @@ final class Admission {
         commands--;
         bytes -= command.sizeBytes;
         values.leave(command);
+        if (command.charge != null) {
+            command.charge.end();
+        }
         updateCrowded();
     }
 

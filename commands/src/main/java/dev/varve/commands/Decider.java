@@ -31,6 +31,7 @@ final class Decider {
     private final RequestTable requests;
     private final KeyExpiry expiry;
     private final int quickSteps;
+    private final QuotaGate quotas;
 
     /** See {@link WriteSequencer#ended}, which adds to this queue without the lock. */
     private final Queue<PendingCommand> completions;
@@ -69,6 +70,7 @@ final class Decider {
         this.waiting = new WaitingCommands(overlay, memory);
         this.users = new UserBarrier(state);
         this.pin = new ExpiryPin(state, waiting);
+        this.quotas = new QuotaGate(sequencer, this, memory);
     }
 
     /** Forgets the writes of the epoch that ends. */
@@ -123,6 +125,7 @@ final class Decider {
         ShardLeader shard = sequencer.shardLeader();
         if ((!own && isRefused(pending, pending.ifLate(state)))
                 || (!users.isPassedBy(pending) && !isAllowed(pending))
+                || !quotas.resumes(pending)
                 || (shard != null && !shard.takeTurn(pending))) {
             return;
         }
@@ -132,7 +135,10 @@ final class Decider {
         if (plain != null
                 && !expiry.mayReplaceOverdue(plain.changes())
                 && !PlainEvents.concern(state.events(), plain.changes())) {
-            propose(pending, plain);
+            if (pending.quotas.isEmpty()
+                    || quotas.admits(pending, new QuotaCharge(pending.quotas).plus(plain.changes()))) {
+                propose(pending, plain);
+            }
         } else if (pending.runs >= WriteSequencer.RUNS_MAX) {
             isRefused(
                     pending,
@@ -164,6 +170,9 @@ final class Decider {
         PriorState prior = run.prior;
         if (prior.wait != null) {
             await(pending, prior, prior.wait);
+            return;
+        }
+        if (run.effects != null && prior.charge != null && !quotas.admits(pending, prior.charge)) {
             return;
         }
         if (prior.latestExpiredMicros > expiryTimeMicros && pin.blocks(pending)) {

@@ -1,6 +1,7 @@
 package dev.varve.commands;
 
 import dev.varve.commands.operations.Times;
+import dev.varve.commands.quotas.QuotaMeters;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.sharing.ThreadShare;
@@ -84,6 +85,20 @@ final class PendingCommand implements WriteCallback {
 
     /** The revision of the table of users that allowed the command. */
     long usersRevision;
+
+    /** The quotas at the time of the submission. */
+    final QuotaMeters quotas;
+
+    /** That time, on the ticker; 0 if there are no quotas. */
+    final long submittedNanos;
+
+    /** What the {@link QuotaGate} has admitted, or null. */
+    @Nullable
+    QuotaCharge charge;
+
+    /** What it has yet to admit, while the command waits for that; or null. */
+    @Nullable
+    QuotaCharge awaitedCharge;
 
     // ---- While the command waits ----
 
@@ -192,6 +207,8 @@ final class PendingCommand implements WriteCallback {
         this.ranges = command.ranges();
         this.note = note;
         this.usersRevision = command.sender().usersRevision();
+        this.quotas = state.quotas();
+        this.submittedNanos = quotas.isEmpty() ? 0 : state.nanos();
         this.times = hasOperations() ? new Times(state.clusterMicros(), state.wallMicros()) : null;
         this.huge = sizeBytes >= (crowded ? LARGE_BYTES : HUGE_BYTES);
         this.valueShare = hasOperations() || huge ? new ValueMemory.Share(tenant()) : null;

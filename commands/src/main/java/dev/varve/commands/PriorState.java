@@ -130,9 +130,13 @@ final class PriorState extends RunMemory {
     @Nullable
     Expiries expiries;
 
+    /** By how much the run lets prefixes grow; null if there are no quotas. */
+    final @Nullable QuotaCharge charge;
+
     /** @param steps the budget of a quick run */
     PriorState(PendingCommand command, StateReader state, Host host, ValueMemory memory, boolean slow, int steps) {
         super(command, state, host, memory, slow, steps);
+        this.charge = command.quotas.isEmpty() ? null : new QuotaCharge(command.quotas);
     }
 
     /** Returns the keys that the run has used. Of the claimed ones it has only the last, at which it has stopped. */

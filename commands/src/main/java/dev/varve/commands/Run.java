@@ -92,6 +92,9 @@ final class Run {
                 } else {
                     applyOperations();
                 }
+                if (effects != null && prior.charge != null) {
+                    prior.charge.plus(effects.changes());
+                }
             }
         } catch (RunBudget.Stop stop) {
             if (prior.failure != null) { // Otherwise the prior state records what the command waits for.

@@ -4,6 +4,7 @@ import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.quotas.QuotaMeters;
 import dev.varve.commands.users.Right;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
@@ -111,6 +112,11 @@ public interface StateReader {
     /** Returns the setting for keyspace events. It changes with the users. Never throws. */
     default EventSetting events() {
         return EventSetting.DEFAULT;
+    }
+
+    /** Returns the quotas that this node enforces now. */
+    default QuotaMeters quotas() {
+        return QuotaMeters.NONE;
     }
 
     /** Returns the revision of the present table of users. It grows with each change of a user. */

@@ -4,6 +4,8 @@ import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.quotas.NodeQuotas;
+import dev.varve.commands.quotas.QuotaMeters;
 import dev.varve.commands.users.ReadableRanges;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
@@ -37,6 +39,7 @@ public final class StoredState implements StateReader {
     private final Supplier<Users> users;
     private final OverdueKeys overdue;
     private final StoredCounts counts;
+    private final NodeQuotas quotas;
 
     /** @param users the users of the store */
     public StoredState(Store store, Users users, OverdueKeys overdue) {
@@ -65,6 +68,7 @@ public final class StoredState implements StateReader {
         this.users = users;
         this.overdue = overdue;
         this.counts = new StoredCounts(store);
+        this.quotas = NodeQuotas.of(state);
     }
 
     @Override
@@ -175,6 +179,11 @@ public final class StoredState implements StateReader {
     @Override
     public EventSetting events() {
         return users.get().events();
+    }
+
+    @Override
+    public QuotaMeters quotas() {
+        return quotas.meters();
     }
 
     @Override

@@ -169,6 +169,9 @@ final class WriteView extends LimitedView {
             if (!isChanged) {
                 require(Right.Kind.WRITE, name.key);
                 long deadline = prior.key(name.key, Need.VERSION).deadlineMicros;
+                if (prior.charge != null && origin != null) {
+                    prior.charge.replaces(name.key, origin);
+                }
                 set(name, new Change(true, deadline, StoredValue.withoutBytes(rows.type(), deadline)));
                 keyBytes += StoreOptions.CHANGE_BYTES; // The rows count the key and the head.
                 isChanged = true;
@@ -254,6 +257,9 @@ final class WriteView extends LimitedView {
             return StoredValue.withoutBytes(prior.head(found).type(), found.deadlineMicros);
         }
         byte[] value = lengthMax < 0 ? null : prior.value(found, lengthMax, true);
+        if (value != null) {
+            prior.command.quotas.noteRead(key);
+        }
         return value == null
                 ? StoredValue.withoutBytes(found.length, found.deadlineMicros)
                 : new StoredValue(value, found.deadlineMicros);
@@ -325,6 +331,11 @@ final class WriteView extends LimitedView {
             PriorState.Key found = prior.key(name.key, Need.HEAD);
             if (found.exists && found.isHead && former == null) {
                 deadRows().add(name.key, prior.head(found));
+            }
+            if (prior.charge != null && found.exists && found.isHead) {
+                prior.charge.replaces(name.key, prior.head(found));
+            } else if (prior.charge != null && found.exists) {
+                prior.charge.replaces(name.key, found.length);
             }
             prior.replaces(found); // An overdue key expires first, with all its rows.
             present = found.exists ? found.deadlineMicros : 0;
@@ -478,6 +489,7 @@ final class WriteView extends LimitedView {
         if (collection == null) {
             PriorState.Key found = prior.key(key, Need.HEAD);
             prior.count(found, true);
+            prior.command.quotas.noteRead(key);
             collection = new Opened(found);
             opened().put(collection.name, collection);
             collection.countObjects();

@@ -41,6 +41,9 @@ public enum ErrorCode {
     DELETE_OF_MISSING_KEY(500, "key-not-found", "There is no such key"),
     /** The user or the secret does not exist. */
     USER_NOT_FOUND(404, "user-not-found", "There is no such user"),
+    /** The prefix has no quota. */
+    QUOTA_NOT_FOUND(404, "quota-not-found", "There is no such quota"),
+
     /** A hold has no file of this name. */
     FILE_NOT_HELD(404, "file-not-held", "The hold has no such file"),
     /** The path does not exist. */
@@ -122,7 +125,10 @@ public enum ErrorCode {
     /** The request uses another version of HTTP. */
     VERSION_NOT_SUPPORTED(505, "http-version-not-supported", "This version of HTTP is not supported"),
     /** The disk has no free space. */
-    DISK_FULL(507, "disk-full", "The disk is full");
+    DISK_FULL(507, "disk-full", "The disk is full"),
+
+    /** The keys under a prefix have reached their quota. */
+    QUOTA_EXCEEDED(507, "quota-exceeded", "The quota is used up");
 
     private final int status;
     private final String code;

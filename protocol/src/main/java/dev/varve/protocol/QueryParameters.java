@@ -71,6 +71,13 @@ public final class QueryParameters {
     public static final String REST = "rest";
     public static final String CONFIRM = "confirm";
 
+    // ---- Quotas ----
+
+    public static final String MAX_BYTES = "max_bytes";
+
+    /** {@code refuse} or {@code evict}. */
+    public static final String WHEN_FULL = "when_full";
+
     // ---- Backups ----
 
     /** The name of a repository in the status of backups. */

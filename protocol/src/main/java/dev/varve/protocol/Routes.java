@@ -83,6 +83,10 @@ public final class Routes {
     /** The prefixes inside which no shard is split. */
     public static final String SHARDS_KEPT = "/v1/shards/kept";
 
+    // ---- Quotas ----
+
+    public static final String QUOTAS = "/v1/quotas";
+
     // ---- Backups ----
 
     public static final String BACKUP_HOLDS = "/v1/backup/holds";

@@ -21,9 +21,9 @@ final class ObjectCommands {
             "ENCODING <key>",
             "    The name that Redis has for a value of this type and size.",
             "FREQ <key>",
-            "    Always an error, since Varve evicts no keys.",
+            "    Always an error, since Varve does not count the reads of a key.",
             "IDLETIME <key>",
-            "    Always 0, since Varve does not record when a key was read.",
+            "    Always 0.",
             "REFCOUNT <key>",
             "    Always 1.");
 

@@ -182,6 +182,11 @@ public final class RedisCall implements EncodedOperation, Task {
     }
 
     @Override
+    public boolean takes() {
+        return command.has(Flag.TAKES);
+    }
+
+    @Override
     public boolean isRepeatedUntilKnown() {
         return untilKnown;
     }

@@ -24,6 +24,7 @@ import dev.varve.service.ShardReads;
 import dev.varve.service.SizeLimits;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.Questions;
+import dev.varve.service.admin.QuotaAdmin;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.backup.BackupService;
 import dev.varve.service.feeds.ShardLogs;
@@ -165,6 +166,8 @@ final class ClientPorts {
         ShardReads reads = new ShardReads(
                 served, pool, options.readThreads(), loops.network().memory().large());
         reads.answerOthers(scripts, audit);
+        admin.quotas().start(environment, reads::noteIn);
+        loops.repeat(admin.quotas()::look, QuotaAdmin.LOOK_MILLIS);
         Services present = new Services(
                 new KeyValueService(reads),
                 watches,

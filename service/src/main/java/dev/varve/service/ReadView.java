@@ -223,6 +223,9 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         caller.require(Permission.READ, key);
         Stored found = checked(key, keys.key(key, lengthMax, resident));
         count(key, found != null);
+        if (found != null) {
+            reading.quotas.noteRead(key);
+        }
         if (found != null && found.isHead()) {
             headKey = key;
             head = found;

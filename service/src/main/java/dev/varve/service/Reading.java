@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.Consistency;
 import dev.varve.commands.OverdueKeys;
+import dev.varve.commands.quotas.QuotaMeters;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.RecentWrites;
 import dev.varve.commands.shards.ShardReply;
@@ -50,6 +51,7 @@ final class Reading implements ReadRequest {
     final Store store;
     final ReadPool pool;
     final ReadTerms terms;
+    final QuotaMeters quotas;
     private final ReadRequest request;
 
     /** Null if the read is never repeated. Then its caller checks the descriptor. */
@@ -106,6 +108,7 @@ final class Reading implements ReadRequest {
         this.terms = terms;
         this.request = request;
         this.routed = routed;
+        this.quotas = routed == null ? QuotaMeters.NONE : routed.reads.quotas;
         this.view = group == null ? null : group.shardView();
         this.shard = group == null || group.shard() == Descriptor.ROOT ? null : group;
     }

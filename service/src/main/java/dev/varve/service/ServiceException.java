@@ -3,6 +3,7 @@ package dev.varve.service;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.operations.WrongType;
+import dev.varve.commands.quotas.QuotaExceeded;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.WrongShard;
 import dev.varve.storage.CompactedException;
@@ -52,6 +53,12 @@ public final class ServiceException extends RuntimeException {
         UNSUPPORTED_VERSION,
         /** The disk is full. Nothing was changed. Writing resumes by itself when there is space. */
         DISK_FULL,
+        /** The keys have reached their quota. Nothing was changed. */
+        QUOTA_EXCEEDED,
+
+        /** The prefix has no quota. Nothing was changed. */
+        QUOTA_NOT_FOUND,
+
         /** Tables cannot be written. Nothing was changed. Writing resumes by itself when they can. */
         BLOCKED,
         /** The log failed. Nothing was changed, and nothing will be until the store is opened again. */
@@ -174,6 +181,10 @@ public final class ServiceException extends RuntimeException {
     private static ServiceException of(StoreException failure, Kind otherwise) {
         if (failure.isWrongType()) {
             return new ServiceException(Kind.WRONG_TYPE, WrongType.reason(failure), failure);
+        }
+        String overQuota = QuotaExceeded.reason(failure);
+        if (overQuota != null) {
+            return new ServiceException(Kind.QUOTA_EXCEEDED, overQuota, failure);
         }
         Kind kind = switch (failure.kind()) {
             case INVALID_ARGUMENT -> Kind.INVALID_ARGUMENT;

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.quotas.QuotaMeters;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.shards.ReadLocks;
@@ -53,6 +54,9 @@ public final class ShardReads {
     @GuardedBy("this")
     private @Nullable ReadLocks locks;
 
+    /** The meters in which reads are noted. */
+    volatile QuotaMeters quotas = QuotaMeters.NONE;
+
     /** Set only by tests. */
     volatile @Nullable PlantedBug bug;
 
@@ -79,6 +83,11 @@ public final class ShardReads {
         if (host != null) {
             host.listen(answers);
         }
+    }
+
+    /** Notes the reads of keys in these meters from now on. */
+    public void noteIn(QuotaMeters meters) {
+        quotas = meters;
     }
 
     RemoteReads others() {

@@ -7,6 +7,7 @@ import dev.varve.client.OverloadedException;
 import dev.varve.client.RefusedException;
 import dev.varve.client.UnreachableException;
 import dev.varve.client.VarveException;
+import dev.varve.protocol.ErrorCode;
 import dev.varve.storage.io.Ticker;
 import java.time.Duration;
 import java.util.function.Consumer;
@@ -104,7 +105,7 @@ public final class Outage {
             case OverloadedException e -> true;
             case OutcomeUnknownException e -> true;
             case InterruptedAnswerException e -> true;
-            case RefusedException e -> e.status() == DISK_FULL;
+            case RefusedException e -> e.status() == DISK_FULL && !e.code().equals(ErrorCode.QUOTA_EXCEEDED.code());
             default -> false;
         };
     }

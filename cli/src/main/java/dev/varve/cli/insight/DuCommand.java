@@ -12,9 +12,11 @@ import dev.varve.cli.SeparatorOption;
 import dev.varve.cli.Usage;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.QueryParameters;
+import dev.varve.protocol.QuotaList;
 import dev.varve.protocol.RequestTarget;
 import dev.varve.protocol.Routes;
 import dev.varve.protocol.SpaceUsage;
+import dev.varve.storage.KeyRange;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -35,6 +37,7 @@ import picocli.CommandLine.Parameters;
         })
 public final class DuCommand implements Callable<Integer> {
 
+    private static final int OK = 200;
     private static final int LIMIT_MAX = 1_000;
     private static final int BAR_COLUMNS = 20;
 
@@ -71,12 +74,14 @@ public final class DuCommand implements Callable<Integer> {
         byte[] prefix = prefixText.isEmpty() ? new byte[0] : keys.decode(prefixText);
         byte[] folderEnd = separator == null ? null : SeparatorOption.bytes(separator);
         String answer;
+        List<QuotaList.Item> quotas;
         try (VarveClient client = connection.connect()) {
             answer = count(client, prefix, folderEnd);
+            quotas = output.format() == OutputFormat.TABLE ? quotas(client, prefix) : List.of();
         }
         SpaceUsage usage = SpaceUsage.FORM.parse(answer).own();
         if (output.format() == OutputFormat.TABLE) {
-            print(usage, prefix);
+            print(usage, prefix, quotas);
         } else {
             console.println(Printable.json(answer.strip()));
         }
@@ -99,7 +104,18 @@ public final class DuCommand implements Callable<Integer> {
         return Reports.fetch(client, target, prefix.length == 0 ? "--monitor --read \"\"" : "--monitor --read PREFIX");
     }
 
-    private void print(SpaceUsage usage, byte[] prefix) throws IOException {
+    /** Returns the quotas that cover some of the keys. An older server has none. */
+    private static List<QuotaList.Item> quotas(VarveClient client, byte[] prefix) {
+        VarveClient.Page page = client.page(Routes.QUOTAS);
+        return page.status() != OK
+                ? List.of()
+                : QuotaList.parse(page.text()).quotas().stream()
+                        .filter(quota -> !quota.prefix().isHidden())
+                        .filter(quota -> KeyRange.prefix(quota.prefix().bytes()).overlaps(KeyRange.prefix(prefix)))
+                        .toList();
+    }
+
+    private void print(SpaceUsage usage, byte[] prefix, List<QuotaList.Item> quotas) throws IOException {
         if (usage.keys() == 0 && usage.complete()) {
             console.println(
                     prefix.length == 0 ? "The store has no keys." : "No key begins with " + Printable.of(prefix));
@@ -107,6 +123,12 @@ public final class DuCommand implements Callable<Integer> {
         }
         for (String line : lines(usage)) {
             console.println(line);
+        }
+        if (!quotas.isEmpty()) {
+            console.println("");
+            for (String line : QuotaTable.lines(quotas.subList(0, Math.min(limit, quotas.size())))) {
+                console.println(line);
+            }
         }
         console.out().flush();
         List<SpaceUsage.Child> children = usage.children();

@@ -13,7 +13,7 @@ import dev.varve.protocol.ReceivedProblem;
 import dev.varve.protocol.RequestTarget;
 
 /** Fetches the reports of servers, and explains why one is missing. */
-final class Reports {
+public final class Reports {
 
     private static final int OK = 200;
 
@@ -25,7 +25,7 @@ final class Reports {
     }
 
     /** Returns the answer of a route that needs the right {@code monitor}. */
-    static String fetch(VarveClient client, RequestTarget target) {
+    public static String fetch(VarveClient client, RequestTarget target) {
         return fetch(client, target, "--monitor");
     }
 

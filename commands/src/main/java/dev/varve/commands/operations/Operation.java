@@ -36,6 +36,11 @@ public interface Operation {
         return false;
     }
 
+    /** Returns whether the operation takes items, as a consumer of a queue does. A full quota leaves it some room. */
+    default boolean takes() {
+        return false;
+    }
+
     /** Returns whether the operation may delete all keys. */
     default boolean deletesAll() {
         return false;

@@ -2,10 +2,11 @@ package dev.varve.commands.users;
 
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.functions.LibraryChange;
+import dev.varve.commands.quotas.QuotaChange;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
 
-/** A change of a user, the libraries or a setting, which the leader decides. Nobody may modify its arrays. */
+/** A change of a user, the libraries, a quota or a setting, which the leader decides. Its arrays must not change. */
 public sealed interface UserChange {
 
     /** Returns the name of the user. */
@@ -22,7 +23,7 @@ public sealed interface UserChange {
                         && (put.disabled() || !put.rights().contains(Right.ALL));
             case AddSecret add -> add.lifetimeMicros() != 0;
             case Found _ -> true;
-            case Remove _, RemoveSecret _, OfLibraries _, OfEvents _ -> false;
+            case Remove _, RemoveSecret _, OfLibraries _, OfEvents _, OfQuota _ -> false;
         };
         return needed ? ClusterLevel.USERS : 0;
     }
@@ -56,6 +57,20 @@ public sealed interface UserChange {
 
     /** Changes the libraries of Redis functions, and no user. */
     record OfLibraries(LibraryChange change) implements UserChange {
+
+        @Override
+        public String name() {
+            return "";
+        }
+
+        @Override
+        public int level() {
+            return ClusterLevel.MORE_REDIS;
+        }
+    }
+
+    /** Sets or removes a quota, and changes no user. */
+    record OfQuota(QuotaChange change) implements UserChange {
 
         @Override
         public String name() {

@@ -3,6 +3,7 @@ package dev.varve.commands.users;
 import dev.varve.commands.SystemRows;
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.functions.LibraryChange;
+import dev.varve.commands.quotas.QuotaChange;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -17,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param message the refusal in words; empty if there is none
  * @param rows the users whose rows are written
  * @param removed the user whose row is deleted, or null
- * @param others the rows of libraries or settings that are changed, or null
+ * @param others the rows of libraries, quotas or settings that are changed, or null
  */
 public record UserDecision(
         @Nullable Refusal refusal,
@@ -77,7 +78,9 @@ public record UserDecision(
      */
     public static UserDecision of(UserChange change, UserTable table, long nowMicros) {
         User present = table.get(change.name());
-        boolean isOfUser = !(change instanceof UserChange.OfLibraries || change instanceof UserChange.OfEvents);
+        boolean isOfUser = !(change instanceof UserChange.OfLibraries
+                || change instanceof UserChange.OfEvents
+                || change instanceof UserChange.OfQuota);
         if (isOfUser && !User.isName(change.name())) {
             return refuse(
                     Refusal.INVALID, "the name of a user has 1 to 64 characters of a to z, 0 to 9, '.', '_' and '-'");
@@ -88,6 +91,12 @@ public record UserDecision(
                 String refusal = libraries.refusal(table.libraries());
                 yield refusal == null
                         ? new UserDecision(null, "", List.of(), null, libraries::addTo)
+                        : refuse(Refusal.INVALID, refusal);
+            }
+            case UserChange.OfQuota(QuotaChange quota) -> {
+                String refusal = quota.refusal(table.quotas());
+                yield refusal == null
+                        ? new UserDecision(null, "", List.of(), null, frames -> quota.addTo(frames, table.quotas()))
                         : refuse(Refusal.INVALID, refusal);
             }
             case UserChange.OfEvents(EventSetting setting) ->
@@ -152,8 +161,11 @@ public record UserDecision(
                     return refuse(Refusal.NO_SUCH_USER, "user '" + present.name() + "' has no secret with this id");
                 }
             }
-            case UserChange.Put _, UserChange.Found _, UserChange.OfLibraries _, UserChange.OfEvents _ ->
-                throw new IllegalStateException("decided elsewhere");
+            case UserChange.Put _,
+                    UserChange.Found _,
+                    UserChange.OfLibraries _,
+                    UserChange.OfEvents _,
+                    UserChange.OfQuota _ -> throw new IllegalStateException("decided elsewhere");
         }
         return write(new User(present.name(), present.disabled(), present.rights(), secrets, 0));
     }

@@ -1,6 +1,7 @@
 package dev.varve.commands.users;
 
 import dev.varve.commands.functions.Libraries;
+import dev.varve.commands.quotas.Quotas;
 import java.security.MessageDigest;
 import java.util.Arrays;
 import java.util.Collection;
@@ -23,6 +24,7 @@ public final class UserTable {
     private final @Nullable String trouble;
     private final Map<String, User> users;
     private final Libraries libraries;
+    private final Quotas quotas;
 
     /** The ids of all secrets, in order, and their users at the same indexes. */
     private final long[] ids;
@@ -44,10 +46,11 @@ public final class UserTable {
      * @param rows the users that have rows
      */
     UserTable(long revision, Collection<User> rows) {
-        this(revision, rows, Libraries.NONE, null);
+        this(revision, rows, Libraries.NONE, Quotas.NONE, null);
     }
 
-    UserTable(long revision, Collection<User> rows, Libraries libraries, @Nullable String trouble) {
+    UserTable(long revision, Collection<User> rows, Libraries libraries, Quotas quotas, @Nullable String trouble) {
+        this.quotas = quotas;
         this.libraries = libraries;
         this.revision = revision;
         this.trouble = trouble;
@@ -68,7 +71,7 @@ public final class UserTable {
      * outdated.
      */
     UserTable unread(long laterRevision, String why) {
-        return new UserTable(laterRevision, users.values(), Libraries.unknown(why), why);
+        return new UserTable(laterRevision, users.values(), Libraries.unknown(why), quotas.unread(why), why);
     }
 
     /** Returns why the rows could not be read, so that the table may be outdated; null if they were. */
@@ -84,6 +87,10 @@ public final class UserTable {
 
     Libraries libraries() {
         return libraries;
+    }
+
+    Quotas quotas() {
+        return quotas;
     }
 
     /** Returns all users, in no particular order. */

@@ -4,6 +4,9 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.functions.Libraries;
 import dev.varve.commands.functions.Library;
+import dev.varve.commands.quotas.NodeQuotas;
+import dev.varve.commands.quotas.Quota;
+import dev.varve.commands.quotas.Quotas;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.UserRows;
@@ -36,6 +39,7 @@ public final class Users {
     private final LongSupplier clusterMicros;
     private final Executor coldReads;
     private final SecretUses uses;
+    private final NodeQuotas nodeQuotas;
     private volatile UserTable table = new UserTable(0, List.of());
     private volatile EventSetting events = EventSetting.DEFAULT;
 
@@ -53,6 +57,7 @@ public final class Users {
         this.state = state;
         this.clusterMicros = clusterMicros;
         this.coldReads = coldReads;
+        this.nodeQuotas = NodeQuotas.of(state);
         this.uses = new SecretUses(state.environment()::wallMicros, this::table);
         state.users().listen(this::refresh); // First, so that no change is missed.
         refresh();
@@ -116,6 +121,18 @@ public final class Users {
         return events;
     }
 
+    /** Returns the quotas. Starts another attempt if they could not be read. */
+    public Quotas quotas() {
+        Quotas quotas = table.quotas();
+        retryAfter(quotas.trouble());
+        return quotas;
+    }
+
+    /** Returns the meters of this node, which follow these quotas. */
+    public NodeQuotas nodeQuotas() {
+        return nodeQuotas;
+    }
+
     private void retryAfter(@Nullable String trouble) {
         if (trouble != null && isRetryDue()) {
             try {
@@ -138,6 +155,7 @@ public final class Users {
     private synchronized void refresh() {
         try {
             table = read();
+            nodeQuotas.define(table.quotas());
         } catch (IOException | RuntimeException e) { // Such as damage, which another replica may repair.
             logger.error("cannot read the users; only the admin secret is accepted until that succeeds", e);
             // A new table, so that users who were found in the last one are looked up again.
@@ -149,7 +167,12 @@ public final class Users {
         long revision = state.openSnapshot();
         try {
             readEvents(revision);
-            return new UserTable(revision, rows(UserRows.KIND, revision, Users::decode), readLibraries(revision), null);
+            return new UserTable(
+                    revision,
+                    rows(UserRows.KIND, revision, Users::decode),
+                    readLibraries(revision),
+                    readQuotas(revision),
+                    null);
         } finally {
             state.releaseSnapshot(revision);
         }
@@ -175,6 +198,18 @@ public final class Users {
             }
             return Libraries.unknown("the libraries cannot be read: " + e.getMessage()
                     + ". Unless another node repairs them, send FUNCTION FLUSH and load them again");
+        }
+    }
+
+    /** While the quotas cannot be read, the former ones hold. */
+    private Quotas readQuotas(long revision) {
+        try {
+            return new Quotas(rows(UserRows.QUOTAS, revision, row -> Quota.decode(row.key(), row.value())), null);
+        } catch (IOException | RuntimeException e) {
+            if (table.quotas().trouble() == null) {
+                logger.error("cannot read the quotas; those that were read before hold until that succeeds", e);
+            }
+            return table.quotas().unread("the quotas cannot be read: " + e.getMessage());
         }
     }
 

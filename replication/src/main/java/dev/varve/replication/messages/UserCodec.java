@@ -4,6 +4,7 @@ import dev.varve.commands.Sender;
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.functions.Library;
 import dev.varve.commands.functions.LibraryChange;
+import dev.varve.commands.quotas.QuotaChange;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserChange;
@@ -24,6 +25,7 @@ public final class UserCodec {
     private static final int FOUND = 5;
     private static final int LIBRARIES = 6;
     private static final int EVENTS = 7;
+    private static final int QUOTA = 8;
     private static final int CHANGED = 1;
     private static final int REFUSED = 2;
     private static final int FAILED = 3;
@@ -56,6 +58,12 @@ public final class UserCodec {
                 out.u8(FOUND).text(found.name()).i64(found.id()).shortBytes(found.hash());
             case UserChange.OfEvents(EventSetting setting) ->
                 out.u8(EVENTS).text("").shortBytes(setting.row());
+            case UserChange.OfQuota(QuotaChange change) ->
+                out.u8(QUOTA)
+                        .text("")
+                        .shortBytes(change.prefix())
+                        .i64(change.maxBytes())
+                        .u8(change.evicts() ? 1 : 0);
             case UserChange.OfLibraries(LibraryChange change) -> {
                 out.u8(LIBRARIES)
                         .text(change.deleted())
@@ -95,6 +103,7 @@ public final class UserCodec {
             case REMOVE_SECRET -> new UserChange.RemoveSecret(name, in.i64());
             case FOUND -> new UserChange.Found(name, in.i64(), in.shortBytes());
             case EVENTS -> new UserChange.OfEvents(EventSetting.ofRow(in.shortBytes()));
+            case QUOTA -> new UserChange.OfQuota(new QuotaChange(in.shortBytes(), in.i64(), in.u8() != 0));
             case LIBRARIES ->
                 new UserChange.OfLibraries(
                         new LibraryChange(LibraryChange.Mode.valueOf(in.text()), libraries(in), name));

@@ -243,6 +243,7 @@ public final class Findings {
         found.addAll(NodeComparisons.clocks(nodes, asked, now));
         found.addAll(ClusterChecks.unchecked(status, missing));
         found.addAll(BackupChecks.check(progress, now));
+        found.addAll(QuotaChecks.check(admin.quotas().uses(), admin.quotas().trouble(), status.node()));
         return new FindingsReport(
                 found.stream()
                         .distinct()

@@ -41,10 +41,15 @@ final class Words {
 
     /** Returns "Shard 2", or "Shards 2, 3 and 5". Of many shards only the first ones are named. */
     static String shards(Collection<Integer> ids) {
+        return numbered("Shard", ids);
+    }
+
+    /** Like {@link #shards}, for any noun. */
+    static String numbered(String noun, Collection<Integer> ids) {
         List<String> names = new ArrayList<>(
                 ids.stream().sorted().limit(NAMED_MAX).map(String::valueOf).toList());
         String last = ids.size() > NAMED_MAX ? ids.size() - NAMED_MAX + " more" : names.removeLast();
-        return names.isEmpty() ? "Shard " + last : "Shards " + String.join(", ", names) + " and " + last;
+        return names.isEmpty() ? noun + " " + last : noun + "s " + String.join(", ", names) + " and " + last;
     }
 
     private static String number(double value) {

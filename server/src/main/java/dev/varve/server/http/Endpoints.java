@@ -29,6 +29,7 @@ final class Endpoints {
                     WatchHandler.ENDPOINTS,
                     ClusterEndpoints.ENDPOINTS,
                     ShardEndpoints.ENDPOINTS,
+                    QuotaEndpoints.ENDPOINTS,
                     InsightEndpoints.ENDPOINTS,
                     EventEndpoints.ENDPOINTS,
                     UserEndpoints.ENDPOINTS,

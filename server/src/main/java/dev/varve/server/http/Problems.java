@@ -14,6 +14,9 @@ final class Problems {
     private static final String SEE_USERS =
             "See the current state in /v1/users. It is safe to request the change again.";
     private static final String SEE_SHARDS = "See the jobs in /v1/shards before you repeat the request.";
+    private static final String SEE_QUOTAS =
+            "See the current state in /v1/quotas. It is safe to request the change again.";
+
     private static final String BEFORE_REMEDY = "; nothing was changed. ";
     private static final String SEE_LOG = "See the log of the server.";
 
@@ -68,6 +71,25 @@ final class Problems {
 
     /** The failure of a change of the shards. The usual remedies concern keys, so a refusal brings its own. */
     static Problem ofShardChange(ServiceException failure) {
+        return withOwnRemedy(failure, SEE_SHARDS);
+    }
+
+    /** The deadline passed while a quota was being changed. */
+    static Problem quotaUnknown() {
+        return new Problem(
+                ErrorCode.OUTCOME_UNKNOWN,
+                "The deadline of the request passed before the change was confirmed.",
+                SEE_QUOTAS);
+    }
+
+    /** The failure of a change of a quota. */
+    static Problem ofQuotaChange(ServiceException failure) {
+        boolean mayPass = failure.kind() == ServiceException.Kind.UNSUPPORTED_VERSION
+                || failure.kind() == ServiceException.Kind.BLOCKED;
+        return mayPass ? of(failure) : withOwnRemedy(failure, SEE_QUOTAS);
+    }
+
+    private static Problem withOwnRemedy(ServiceException failure, String ifUnknown) {
         ErrorCode code = switch (failure.kind()) {
             case OUTCOME_UNKNOWN -> ErrorCode.OUTCOME_UNKNOWN;
             case INVALID_ARGUMENT, BLOCKED, UNSUPPORTED_VERSION -> ErrorCode.INVALID_ARGUMENT;
@@ -82,7 +104,7 @@ final class Problems {
         int remedy = text.lastIndexOf(BEFORE_REMEDY) + BEFORE_REMEDY.length();
         return text.contains(BEFORE_REMEDY)
                 ? new Problem(code, text.substring(0, remedy - 1), text.substring(remedy))
-                : new Problem(code, text, code == ErrorCode.OUTCOME_UNKNOWN ? SEE_SHARDS : "Nothing was changed.");
+                : new Problem(code, text, code == ErrorCode.OUTCOME_UNKNOWN ? ifUnknown : "Nothing was changed.");
     }
 
     /** The deadline passed while a user was being changed. */
@@ -174,6 +196,17 @@ final class Problems {
                         sentence(failure),
                         "'varve du' shows the largest prefixes, and 'varve del --prefix' deletes one. Or enlarge the"
                                 + " disk of the data directory.");
+            case QUOTA_EXCEEDED ->
+                new Problem(
+                        ErrorCode.QUOTA_EXCEEDED,
+                        sentence(failure),
+                        "Delete keys under that prefix, or let an administrator raise the limit with 'varve quota"
+                                + " set'.");
+            case QUOTA_NOT_FOUND ->
+                new Problem(
+                        ErrorCode.QUOTA_NOT_FOUND,
+                        sentence(failure),
+                        "Give the whole prefix, as 'varve quota list' shows it.");
             case BLOCKED ->
                 new Problem(
                         ErrorCode.STORE_BLOCKED,

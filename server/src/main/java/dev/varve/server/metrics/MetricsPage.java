@@ -90,6 +90,7 @@ public final class MetricsPage {
         metrics.addAll(ofReplicas());
         metrics.addAll(SecretMetrics.collect(served.users().known()));
         metrics.addAll(BackupMetrics.collect(backups.overview()));
+        metrics.addAll(QuotaMetrics.collect(admin.quotas()));
         metrics.addAll(Snapshots.gauges(gauges));
         metrics.add(Snapshots.labelled(
                 "varve_build_info",

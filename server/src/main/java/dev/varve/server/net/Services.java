@@ -26,8 +26,9 @@ public record Services(
         Insight insight,
         Findings findings) {
 
-    /** Ends the watches, the waits, the journal and the audit log. Called when all connections are closed. */
+    /** Ends the services that have threads or files. Called when all connections are closed. */
     public void close() {
+        admin.quotas().close();
         watches.close();
         waits.close();
         journal.close();

@@ -126,8 +126,10 @@ final class Configuration {
     }
 
     private static CommandException unchangeable(String name) {
-        return new CommandException(
-                "ERR CONFIG SET cannot change '" + name + "'. Set the options of Varve when you start the server");
+        String remedy = name.equals("maxmemory") || name.equals("maxmemory-policy")
+                ? "In Varve a limit belongs to a prefix: varve quota set PREFIX --max SIZE --when-full evict"
+                : "Set the options of Varve when you start the server";
+        return new CommandException("ERR CONFIG SET cannot change '" + name + "'. " + remedy);
     }
 
     /** {@code CONFIG} outside a transaction. */

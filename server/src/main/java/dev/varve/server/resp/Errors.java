@@ -23,6 +23,7 @@ final class Errors {
             case NOT_ALLOWED -> ErrorCode.NOT_ALLOWED;
             case OUTCOME_UNKNOWN -> ErrorCode.OUTCOME_UNKNOWN;
             case DISK_FULL -> ErrorCode.DISK_FULL;
+            case QUOTA_EXCEEDED -> ErrorCode.QUOTA_EXCEEDED;
             case CORRUPTION -> ErrorCode.CORRUPTION;
             case OVERLOADED -> ErrorCode.OVERLOADED;
             case STOPPING -> ErrorCode.SHUTTING_DOWN;
@@ -48,7 +49,7 @@ final class Errors {
             case NOT_ALLOWED -> "NOPERM " + problem.detail();
             case OUTCOME_UNKNOWN -> "UNKNOWN " + problem.detail();
             case WRONG_TYPE -> CommandException.wrongType().reply();
-            case DISK_FULL -> "OOM " + problem.detail();
+            case DISK_FULL, QUOTA_EXCEEDED -> "OOM " + problem.detail();
             case CORRUPTION -> "ERR corruption: " + problem.detail();
             default -> (problem.code().retryLater() ? "LOADING " : "ERR ") + problem.detail();
         };

@@ -43,7 +43,7 @@ final class RespServer extends PortContext {
     private static final byte[] SWITCH_MASTER = "+switch-master".getBytes(StandardCharsets.US_ASCII);
 
     /** What {@code INFO} counts besides the {@link NodeCounts}. */
-    record Counts(long connections, long expiredKeys) {}
+    record Counts(long connections, long expiredKeys, long evictedKeys) {}
 
     private final EventLoops loops;
     private final RespOptions options;
@@ -67,7 +67,7 @@ final class RespServer extends PortContext {
     private volatile int port;
     private volatile long savedSeconds;
     private volatile long savedWrites;
-    private volatile Counts atReset = new Counts(0, 0);
+    private volatile Counts atReset = new Counts(0, 0, 0);
 
     /** Null until the store is open. */
     private volatile @Nullable Sentinel sentinel;
@@ -230,7 +230,10 @@ final class RespServer extends PortContext {
     Counts counts() {
         Counts now = totals();
         Counts before = atReset;
-        return new Counts(now.connections - before.connections, Math.max(0, now.expiredKeys - before.expiredKeys));
+        return new Counts(
+                now.connections - before.connections,
+                Math.max(0, now.expiredKeys - before.expiredKeys),
+                now.evictedKeys - before.evictedKeys);
     }
 
     void resetCounts() {
@@ -276,7 +279,10 @@ final class RespServer extends PortContext {
     }
 
     private Counts totals() {
-        return new Counts(connections.get(), keys().expiredKeys());
+        return new Counts(
+                connections.get(),
+                keys().expiredKeys(),
+                services().admin().quotas().evictedKeys());
     }
 
     String version() {

@@ -232,7 +232,7 @@ final class ServerInfo {
                 "instantaneous_output_kbps:" + decimal(rates.sentBytes() / 1024),
                 "rejected_connections:" + node.of(Tally.REJECTED_CONNECTIONS),
                 "expired_keys:" + counts.expiredKeys(),
-                "evicted_keys:0",
+                "evicted_keys:" + counts.evictedKeys(),
                 "keyspace_hits:" + node.of(Tally.HITS),
                 "keyspace_misses:" + node.of(Tally.MISSES),
                 "pubsub_channels:" + channels.count(SubscriptionKind.CHANNEL),

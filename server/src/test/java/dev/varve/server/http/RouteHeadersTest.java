@@ -53,25 +53,18 @@ class RouteHeadersTest {
             "/v1/cluster/members", "?id=n2");
 
     /** The queries that only one method of a path takes. */
-    private static final Map<String, String> ROUTE_QUERIES = Map.of(
-            "DELETE /v1/backup/status",
-            "?repository=r",
-            "POST /v1/shards/recover",
-            "?shard=1&from=n2",
-            "POST /v1/shards/move",
-            "?shard=1&to=n2",
-            "PUT /v1/shards/drained",
-            "?id=n2",
-            "DELETE /v1/shards/drained",
-            "?id=n2",
-            "POST /v1/shards/cancel",
-            "?job=1",
-            "PUT /v1/shards/kept",
-            "?prefix=k",
-            "DELETE /v1/shards/kept",
-            "?prefix=k",
-            "POST /v1/admin/events/restores",
-            "?prefix=k&to=2026-01-01T00:00:00Z");
+    private static final Map<String, String> ROUTE_QUERIES = Map.ofEntries(
+            Map.entry("DELETE /v1/backup/status", "?repository=r"),
+            Map.entry("POST /v1/shards/recover", "?shard=1&from=n2"),
+            Map.entry("POST /v1/shards/move", "?shard=1&to=n2"),
+            Map.entry("PUT /v1/shards/drained", "?id=n2"),
+            Map.entry("DELETE /v1/shards/drained", "?id=n2"),
+            Map.entry("POST /v1/shards/cancel", "?job=1"),
+            Map.entry("PUT /v1/shards/kept", "?prefix=k"),
+            Map.entry("DELETE /v1/shards/kept", "?prefix=k"),
+            Map.entry("POST /v1/admin/events/restores", "?prefix=k&to=2026-01-01T00:00:00Z"),
+            Map.entry("PUT /v1/quotas", "?prefix=k&max_bytes=1000000000"),
+            Map.entry("DELETE /v1/quotas", "?prefix=k"));
 
     private static final Map<String, String> BODIES = Map.of(
             "POST /v1/batch", "{\"do\":[{\"put\":{\"key\":\"list\",\"type\":\"list\",\"items\":[\"1\"]}}]}",

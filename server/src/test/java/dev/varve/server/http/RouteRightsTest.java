@@ -52,6 +52,8 @@ class RouteRightsTest {
             entry("POST /v1/shards/cancel", "?job=1"),
             entry("PUT /v1/shards/kept", "?prefix=k"),
             entry("DELETE /v1/shards/kept", "?prefix=k"),
+            entry("PUT /v1/quotas", "?prefix=k&max_bytes=1000000000"),
+            entry("DELETE /v1/quotas", "?prefix=k"),
             entry("PUT /put", "?key=k"),
             entry("DELETE /delete", "?key=k"),
             entry("POST /v1/cluster/members", "?id=n2"),

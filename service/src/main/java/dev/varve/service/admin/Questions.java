@@ -40,7 +40,10 @@ public final class Questions {
         /** The scripts that {@code SCRIPT KILL} ends. */
         SCRIPTS(18),
         /** The parts of the journal that the asking node lacks. */
-        JOURNAL(19);
+        JOURNAL(19),
+
+        /** The sizes of the prefixes that have a quota, and the last reads of their keys. */
+        QUOTAS(20);
 
         private final int number;
 

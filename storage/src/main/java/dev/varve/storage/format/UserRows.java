@@ -15,12 +15,18 @@ public final class UserRows {
     /** The key of the setting for keyspace events, which a node holds in the same way. */
     public static final byte EVENTS = 33;
 
+    /** The first byte of the keys of quotas, which a node holds in the same way. */
+    public static final byte QUOTAS = 34;
+
     private UserRows() {}
 
-    /** True if the current frame of a cursor may change the row of a user, a library or a setting. */
+    /** True if the current frame of a cursor may change the row of a user, a library, a quota or a setting. */
     public static boolean changesTable(FrameCursor frame) {
         return frame.keyspace() == Frames.SYSTEM
-                && (changedBy(frame) || changedBy(frame, LIBRARIES) || changedBy(frame, EVENTS));
+                && (changedBy(frame)
+                        || changedBy(frame, LIBRARIES)
+                        || changedBy(frame, EVENTS)
+                        || changedBy(frame, QUOTAS));
     }
 
     /** True if the current frame of a cursor may change the row of a user. */

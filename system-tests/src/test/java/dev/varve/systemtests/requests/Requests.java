@@ -245,6 +245,9 @@ final class Requests {
             ADMIN DELETE /v1/shards/drained?id=$text
             ADMIN PUT /v1/shards/kept?prefix=$prefix
             ADMIN DELETE /v1/shards/kept?prefix=$prefix
+            MONITOR GET /v1/quotas
+            ADMIN PUT /v1/quotas?prefix=$prefix&max_bytes=$text
+            ADMIN DELETE /v1/quotas?prefix=$prefix
             ADMIN POST /v1/admin/scrub
             ADMIN PUT /v1/users/$text {"rights":[<{"read":"$key"}>]}
             ADMIN GET /v1/users

@@ -150,8 +150,8 @@ public final class ServerCheck {
                     "eviction",
                     WARNING,
                     "Redis evicts keys beyond " + Wording.size(info.number("maxmemory")) + " (" + policy
-                            + "). Varve evicts nothing, so a cache would fill its disk.",
-                    "Give each cached key a time to live.");
+                            + "). Varve evicts only under a prefix with a quota, so a cache could fill its disk.",
+                    "Run 'varve quota set PREFIX --max SIZE --when-full evict' for the keys of the cache.");
         }
         if (info.number("connected_clients") > CONNECTIONS) {
             add(

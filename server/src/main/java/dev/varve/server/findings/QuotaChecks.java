@@ -1,0 +1,82 @@
+package dev.varve.server.findings;
+
+import static dev.varve.protocol.Finding.Severity.ERROR;
+import static dev.varve.protocol.Finding.Severity.WARNING;
+
+import dev.varve.protocol.Finding;
+import dev.varve.service.quotas.QuotaUse;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** Checks the use of the quotas. A finding names their ids, since a prefix is not for every reader. */
+final class QuotaChecks {
+
+    private static final String SPACE_REMEDY =
+            "'varve quota list' shows the prefixes. Delete keys there, or raise the limit with 'varve quota set'.";
+
+    private QuotaChecks() {}
+
+    /** @param trouble why the node cannot read the quotas, or null */
+    static List<Finding> check(List<QuotaUse> uses, @Nullable String trouble, String node) {
+        List<Finding> found = new ArrayList<>();
+        if (trouble != null) {
+            found.add(new Finding(
+                    "quotas-unreadable",
+                    ERROR,
+                    node,
+                    "On " + node + " " + Words.stopped(trouble),
+                    "Run 'varve scrub' on that node, and see docs/operations/repair.md."));
+        }
+        List<QuotaUse> refusing =
+                uses.stream().filter(use -> !use.quota().evicts()).toList();
+        add(found, "quota-full", refusing, use -> share(use) >= 1, "Writes are refused", SPACE_REMEDY);
+        add(
+                found,
+                "quota-nearly-full",
+                refusing,
+                use -> share(use) >= 0.9 && share(use) < 1,
+                "Less than a tenth of the space is left",
+                SPACE_REMEDY);
+        add(
+                found,
+                "eviction-behind",
+                uses,
+                use -> use.quota().evicts() && use.bytes() >= use.quota().waitBytes(),
+                "Eviction is behind, so writers wait",
+                "This ends by itself after a limit was lowered. Otherwise write less, and see the log of the leader.");
+        add(
+                found,
+                "quota-uncounted",
+                uses,
+                QuotaUse::isOverdue,
+                "A part of the keys is not being counted, and the limit may not hold",
+                "Look for a shard without a leader, or for damage. The log of the leader names the cause.");
+        return found;
+    }
+
+    private static double share(QuotaUse use) {
+        return (double) use.bytes() / (double) use.quota().maxBytes();
+    }
+
+    private static void add(
+            List<Finding> found,
+            String id,
+            List<QuotaUse> uses,
+            Predicate<QuotaUse> test,
+            String state,
+            String remedy) {
+        List<QuotaUse> concerned = uses.stream().filter(test).toList();
+        if (!concerned.isEmpty()) {
+            QuotaUse first = concerned.getFirst();
+            String names = Words.numbered(
+                    "Quota", concerned.stream().map(use -> use.quota().id()).toList());
+            String figures = concerned.size() > 1
+                    ? ""
+                    : " has " + Words.size(first.bytes()) + " of "
+                            + Words.size(first.quota().maxBytes());
+            found.add(new Finding(id, WARNING, null, names + figures + ": " + state + ".", remedy));
+        }
+    }
+}

@@ -1,0 +1,172 @@
+package dev.varve.server;
+
+import static dev.varve.server.QuotaClient.MIB;
+import static dev.varve.server.QuotaClient.keys;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.storage.format.ClusterLevel;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Quotas through the life of a cluster: an upgrade, a failover, shards, a split and a move. */
+@Tag("proof")
+@Timeout(300)
+class QuotaClusterTest {
+
+    private final AtomicInteger maxLevel = new AtomicInteger(ClusterLevel.REDIS);
+    private ShardedCluster cluster;
+
+    /** The number of the next key of the cache. */
+    private int next;
+
+    @BeforeEach
+    void create(@TempDir Path directory) throws IOException {
+        cluster = new ShardedCluster(directory, 4, options -> options.maxLevel(maxLevel.get()));
+    }
+
+    @AfterEach
+    void stop() {
+        cluster.close();
+    }
+
+    private void on(String node, Consumer<QuotaClient> action) throws IOException {
+        try (QuotaClient client = new QuotaClient(cluster.server(node))) {
+            action.accept(client);
+        }
+    }
+
+    private String other(String... nodes) {
+        return cluster.nodes().stream()
+                .filter(node -> !List.of(nodes).contains(node))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    @Test
+    void quotasHoldOnEveryNodeWhateverHappens() throws IOException {
+        cluster.startAll();
+        upgrade();
+
+        String leader = cluster.leader(0);
+        String follower = other(leader);
+        on(follower, client -> {
+            client.call("RPUSH", "queue", "a", "b");
+            client.set("c/", 2 * MIB, "evict");
+            client.set("t/", MIB, "refuse");
+            assertThat(client.fill(keys("t/", 0, 2000)).getLast()).startsWith("-OOM");
+        });
+        checkCache(follower, leader);
+
+        cluster.stop(leader);
+        checkRefusal(follower);
+        checkCache(other(leader, cluster.leader(0)), follower);
+        cluster.start(leader);
+        cluster.awaitReady(leader);
+
+        cluster.enable();
+        cluster.split("c/m");
+        int tenant = cluster.split("t/100500");
+        for (String node : cluster.nodes()) {
+            checkRefusal(node);
+        }
+        checkCache(cluster.without(cluster.shardOf("c/a")), "a");
+
+        int cache = cluster.shardOf("c/z");
+        cluster.move(cache, cluster.leader(cache), cluster.without(cache));
+        checkCache("b", "c");
+        checkOldestShardLosesAll();
+
+        on(cluster.without(tenant), client -> {
+            assertThat(client.http("DELETE /v1/keys?prefix=t/1005").status()).isLessThan(300);
+            client.await("t/", quota -> quota.usedBytes() == client.du("t/"));
+            assertThat(client.http("DELETE /v1/keys?prefix=t/").status()).isLessThan(300);
+            ShardedCluster.until(
+                    "a write passes",
+                    () -> client.call("MSET", "a", "1", "t/z", "1").equals("+OK"));
+            client.await("t/", quota -> quota.usedBytes() == 4);
+            assertThat(client.call("LRANGE", "queue", "0", "-1")).isEqualTo("*2 $1 a $1 b");
+        });
+    }
+
+    private void upgrade() throws IOException {
+        maxLevel.set(Integer.MAX_VALUE);
+        for (String node : cluster.nodes()) {
+            if (node.equals("d")) {
+                on(
+                        "a",
+                        client -> ShardedCluster.until(
+                                "the old node prevents a quota",
+                                () -> client.http("PUT /v1/quotas?prefix=t/&max_bytes=" + MIB)
+                                        .text()
+                                        .contains("node 'd' runs with --max-level 5")));
+            }
+            cluster.stop(node);
+            cluster.start(node);
+            cluster.awaitReady(node);
+        }
+        on(
+                "a",
+                client -> ShardedCluster.until(
+                        "the level rises",
+                        () -> client.http("PUT /v1/quotas?prefix=t/&max_bytes=" + MIB)
+                                        .status()
+                                == 204));
+    }
+
+    /** A write whose home is another shard is refused too, and leaves nothing. */
+    private void checkRefusal(String node) throws IOException {
+        on(node, client -> {
+            client.await("t/", quota -> quota.usedBytes() == client.du("t/"));
+            assertThat(client.call("SET", "t/new", "1")).startsWith("-OOM");
+            assertThat(client.call("MSET", "b", "1", "t/new", "1")).startsWith("-OOM");
+            assertThat(client.http("PUT /v1/key?key=t/new").status()).isEqualTo(507);
+            assertThat(client.call("EXISTS", "b", "t/new")).isEqualTo(":0");
+        });
+    }
+
+    /** Returns new keys, which alternate between the shards of the cache. */
+    private List<String> fresh(int count) {
+        next += count;
+        return IntStream.range(next - count, next)
+                .mapToObj(i -> (i % 2 == 0 ? "c/a" : "c/z") + (100_000 + i))
+                .toList();
+    }
+
+    /** The reads of one node protect keys from the writes through another one. */
+    private void checkCache(String reader, String writer) throws IOException {
+        List<String> hot = fresh(100);
+        List<String> cold = fresh(300);
+        on(writer, client -> {
+            assertThat(client.http("DELETE /v1/keys?prefix=c/").status()).isLessThan(300);
+            Stream.of(hot, cold, fresh(1400)).forEach(client::fill);
+        });
+        on(reader, client -> hot.forEach(key -> client.call("GET", key)));
+        on(writer, client -> {
+            assertThat(client.fill(fresh(1200))).containsOnly("+OK");
+            assertThat(client.awaitEviction("c/")).isGreaterThan(14L * MIB / 10);
+            assertThat(client.present("c/", hot)).isEqualTo(100);
+            assertThat(client.present("c/", cold)).isLessThan(100);
+        });
+    }
+
+    /** Keys that are ordered by time are all written in one shard, and must push out those of the other. */
+    private void checkOldestShardLosesAll() throws IOException {
+        on("d", client -> {
+            assertThat(client.fill(keys("c/zz", 0, 5000))).containsOnly("+OK");
+            assertThat(client.awaitEviction("c/")).isGreaterThan(14L * MIB / 10);
+            assertThat(client.du("c/a")).isLessThan(MIB / 10);
+            assertThat(client.present("c/zz", keys("c/zz", 4000, 5000))).isEqualTo(1000);
+        });
+    }
+}

@@ -1,0 +1,194 @@
+package dev.varve.service.admin;
+
+import dev.varve.commands.Consistency;
+import dev.varve.commands.quotas.Quota;
+import dev.varve.commands.quotas.QuotaChange;
+import dev.varve.commands.quotas.QuotaMeters;
+import dev.varve.commands.quotas.Quotas;
+import dev.varve.commands.users.UserChange;
+import dev.varve.protocol.QuotaList;
+import dev.varve.protocol.ShownKey;
+import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.service.AuditLog;
+import dev.varve.service.Caller;
+import dev.varve.service.Permission;
+import dev.varve.service.ServiceException;
+import dev.varve.service.quotas.QuotaKeeper;
+import dev.varve.service.quotas.QuotaUse;
+import dev.varve.storage.io.Environment;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Shows and changes the quotas, and owns this node's {@link QuotaKeeper}. Only {@link #close} blocks. Thread-safe. */
+public final class QuotaAdmin {
+
+    /** The time between calls of {@link #look}. */
+    public static final long LOOK_MILLIS = 1000;
+
+    private final ServedStore served;
+    private final AuditLog audit;
+    private final Questions questions;
+
+    /** Null until {@link #start}. */
+    private volatile @Nullable QuotaKeeper keeper;
+
+    QuotaAdmin(ServedStore served, AuditLog audit, Questions questions) {
+        this.served = served;
+        this.audit = audit;
+        this.questions = questions;
+    }
+
+    /**
+     * Starts to enforce the quotas. Called once, before any other method.
+     *
+     * @param readers receives the meters in which reads are to be noted
+     */
+    public void start(Environment environment, Consumer<QuotaMeters> readers) {
+        ShardHost host = served.shards();
+        QuotaKeeper started = new QuotaKeeper(served, host == null ? null : peers(host), environment, readers);
+        keeper = started;
+        questions.answer(Questions.Topic.QUOTAS, asked -> CompletableFuture.completedFuture(started.answer(asked)));
+        started.look();
+    }
+
+    private QuotaKeeper.Peers peers(ShardHost host) {
+        return new QuotaKeeper.Peers() {
+            @Override
+            public String node() {
+                return host.node();
+            }
+
+            @Override
+            public CompletionStage<Map<String, byte[]>> ask(byte[] question) {
+                return questions.askOthers(Questions.Topic.QUOTAS, question);
+            }
+        };
+    }
+
+    private QuotaKeeper keeper() {
+        return Objects.requireNonNull(keeper, "the quotas are not enforced yet");
+    }
+
+    /** See {@link QuotaKeeper#look}. */
+    public void look() {
+        keeper().look();
+    }
+
+    // ---- Status ----
+
+    private Quotas known() {
+        return served.users().known().quotas();
+    }
+
+    /** Returns the number of quotas. */
+    public int count() {
+        return known().all().size();
+    }
+
+    /** Returns how many keys this node has evicted since its start. */
+    public long evictedKeys() {
+        return keeper().evictedKeys();
+    }
+
+    /** Returns the memory in which this node notes reads. */
+    public long readsBytes() {
+        return keeper().readsBytes();
+    }
+
+    /** Returns why this node cannot read the quotas, or null. */
+    public @Nullable String trouble() {
+        return known().trouble();
+    }
+
+    /** Returns the quotas for metrics and checks, which must not show the prefixes. */
+    public List<QuotaUse> uses() {
+        return known().all().stream().map(keeper()::use).toList();
+    }
+
+    /** Returns the quotas as this node knows them. A caller sees only the prefixes that it may read. */
+    public QuotaList list(Caller caller) {
+        Caller now = caller.current();
+        now.require(Permission.MONITOR);
+        String trouble = trouble();
+        if (trouble != null) {
+            throw new ServiceException(ServiceException.Kind.READ_FAILED, trouble);
+        }
+        return new QuotaList(uses().stream().map(use -> item(use, now)).toList());
+    }
+
+    private static QuotaList.Item item(QuotaUse use, Caller caller) {
+        Quota quota = use.quota();
+        return new QuotaList.Item(
+                quota.id(),
+                ShownKey.of(quota.prefix()).shownIf(caller::mayReadUnder),
+                quota.maxBytes(),
+                quota.evicts() ? QuotaList.EVICT : QuotaList.REFUSE,
+                use.bytes(),
+                use.keys(),
+                use.isCounted(),
+                use.all().evictedKeys(),
+                use.all().refusedWrites(),
+                use.all().slowedWrites());
+    }
+
+    // ---- Changes. They need the right admin. A callback gets null or the failure, on any thread. ----
+
+    /** Gives a prefix a quota, or changes the one that it has. */
+    public void set(
+            Caller caller,
+            byte[] prefix,
+            long maxBytes,
+            boolean evicts,
+            long deadlineNanos,
+            Consumer<@Nullable ServiceException> callback) {
+        caller.require(Permission.ADMIN);
+        QuotaChange change = new QuotaChange(prefix, Math.max(0, maxBytes), evicts);
+        String invalid = change.refusal(Quotas.NONE);
+        if (invalid != null) { // It must not raise the level.
+            callback.accept(new ServiceException(ServiceException.Kind.INVALID_ARGUMENT, invalid));
+        } else {
+            String terms = " " + maxBytes + " " + (evicts ? QuotaList.EVICT : QuotaList.REFUSE);
+            change(caller, "quota-set", terms, change, deadlineNanos, callback);
+        }
+    }
+
+    /** Removes the quota of a prefix. */
+    public void remove(
+            Caller caller, byte[] prefix, long deadlineNanos, Consumer<@Nullable ServiceException> callback) {
+        caller.require(Permission.ADMIN);
+        served.replica().awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, late -> {
+            if (late != null) {
+                callback.accept(ServiceException.of(late));
+            } else if (trouble() == null && known().of(prefix) == null) {
+                callback.accept(new ServiceException(ServiceException.Kind.QUOTA_NOT_FOUND, "the prefix has no quota"));
+            } else {
+                change(caller, "quota-remove", "", QuotaChange.remove(prefix), deadlineNanos, callback);
+            }
+        });
+    }
+
+    private void change(
+            Caller caller,
+            String action,
+            String terms,
+            QuotaChange change,
+            long deadlineNanos,
+            Consumer<@Nullable ServiceException> callback) {
+        UserAdmin.change(served, new UserChange.OfQuota(change), caller.sender(), deadlineNanos, outcome -> {
+            ServiceException failure = UserAdmin.failure(outcome);
+            audit.done(caller, action, ShownKey.shortened(change.prefix()) + terms, failure);
+            callback.accept(failure);
+        });
+    }
+
+    /** Ends the keeper. Must be called before the store is closed. */
+    public void close() {
+        keeper().close();
+    }
+}

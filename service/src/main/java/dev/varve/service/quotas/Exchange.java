@@ -1,0 +1,143 @@
+package dev.varve.service.quotas;
+
+import dev.varve.commands.quotas.LastReads;
+import dev.varve.commands.quotas.QuotaMeter;
+import dev.varve.replication.messages.BodyReader;
+import dev.varve.replication.messages.BodyWriter;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The messages between the keepers of a cluster: {@code docs/formats/raft-messages.md}. A node sends its reports to all
+ * others, which answer with theirs. Reads are never sent. A leader that has candidates for eviction asks for them.
+ * Thread-safe, but only the keeper's thread starts exchanges.
+ */
+final class Exchange {
+
+    private static final Logger logger = LoggerFactory.getLogger(Exchange.class);
+
+    private static final int REPORTS = 1;
+    private static final int READS = 2;
+
+    private static final long REGULAR_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+
+    private final QuotaKeeper keeper;
+    private final QuotaKeeper.@Nullable Peers peers;
+    private CompletableFuture<?> running = CompletableFuture.completedFuture(true);
+    private long startedNanos;
+    private long regularNanos;
+
+    /** @param peers null on a single server */
+    Exchange(QuotaKeeper keeper, QuotaKeeper.@Nullable Peers peers) {
+        this.keeper = keeper;
+        this.peers = peers;
+        this.startedNanos = keeper.nanos() - REGULAR_NANOS;
+        this.regularNanos = startedNanos;
+    }
+
+    /** Starts an exchange if one is due. Returns how soon it must be called again; the largest number for any time. */
+    long startIfDue(Collection<Ledger> ledgers, boolean isSharded, long nowNanos) {
+        if (peers == null || !running.isDone()) {
+            return Long.MAX_VALUE;
+        }
+        boolean isRegular = nowNanos - regularNanos >= REGULAR_NANOS;
+        List<Ledger> due = ledgers.stream()
+                .filter(ledger -> isRegular || ledger.hasNews(isSharded))
+                .toList();
+        if (due.isEmpty()) {
+            return Long.MAX_VALUE;
+        } else if (nowNanos - startedNanos < PAUSE_NANOS) {
+            return PAUSE_NANOS;
+        }
+        startedNanos = nowNanos;
+        regularNanos = isRegular ? nowNanos : regularNanos;
+        List<Report> sent = due.stream().map(Ledger::beginExchange).toList();
+        byte[] question = write(new BodyWriter(256).u8(REPORTS).text(peers.node()), sent);
+        running = keeper.waking(peers.ask(question)
+                .thenAccept(answers -> {
+                    answers.forEach((node, answer) -> merge(node, new BodyReader(answer)));
+                    for (int i = 0; i < due.size(); i++) {
+                        due.get(i).endExchange(sent.get(i));
+                    }
+                })
+                .whenComplete((_, failure) -> {
+                    if (failure != null) {
+                        logger.debug("cannot exchange the use of quotas", failure);
+                    }
+                })
+                .toCompletableFuture());
+        return Long.MAX_VALUE;
+    }
+
+    private static byte[] write(BodyWriter out, List<Report> reports) {
+        out.i32(reports.size());
+        reports.forEach(report -> report.write(out));
+        return out.bytes();
+    }
+
+    /** Enters the reports of another node. Returns the ledgers that they concern. */
+    private List<Ledger> merge(String node, BodyReader in) {
+        List<Ledger> concerned = new ArrayList<>();
+        for (int left = in.i32(); left > 0; left--) {
+            Report report = Report.read(in);
+            Ledger ledger = keeper.ledger(report.prefix());
+            if (ledger != null) {
+                ledger.merge(node, report, keeper.nanos());
+                concerned.add(ledger);
+            }
+        }
+        return concerned;
+    }
+
+    /** Returns when any node that answers has last read the keys with some hashes. */
+    CompletableFuture<long[]> lastReads(QuotaMeter meter, long[] hashes) {
+        if (peers == null || hashes.length == 0) {
+            return CompletableFuture.completedFuture(ownReads(meter, hashes));
+        }
+        BodyWriter question = new BodyWriter(Long.BYTES * hashes.length + 64).u8(READS);
+        return peers.ask(Report.writeNumbers(question.shortBytes(meter.quota().prefix()), hashes)
+                        .bytes())
+                .thenApply(answers -> {
+                    long[] latest = ownReads(meter, hashes);
+                    for (byte[] answer : answers.values()) {
+                        long[] times = Report.readNumbers(new BodyReader(answer));
+                        Arrays.setAll(latest, i -> Math.max(latest[i], times[i]));
+                    }
+                    return latest;
+                })
+                .toCompletableFuture();
+    }
+
+    private static long[] ownReads(@Nullable QuotaMeter meter, long[] hashes) {
+        LastReads reads = meter == null ? null : meter.reads();
+        return reads == null
+                ? new long[hashes.length]
+                : Arrays.stream(hashes).map(reads::of).toArray();
+    }
+
+    /** Answers another node. The answer to an unknown kind of question is empty. */
+    byte[] answer(byte[] question) {
+        BodyReader in = new BodyReader(question);
+        int kind = in.u8();
+        if (kind == READS) {
+            Ledger ledger = keeper.ledger(in.shortBytes());
+            long[] times = ownReads(ledger == null ? null : ledger.meter, Report.readNumbers(in));
+            return Report.writeNumbers(new BodyWriter(question.length), times).bytes();
+        } else if (kind != REPORTS) {
+            return new byte[0];
+        }
+        List<Ledger> concerned = merge(in.text(), in);
+        if (!concerned.isEmpty()) {
+            keeper.wake();
+        }
+        return write(new BodyWriter(256), concerned.stream().map(Ledger::report).toList());
+    }
+}

@@ -1,0 +1,12 @@
+/**
+ * Keeps prefixes within their quotas: {@code docs/decisions/0072-quotas-are-counted-and-paced.md}. Each node has a
+ * {@link dev.varve.service.quotas.QuotaKeeper}. A <em>part</em> is the piece of a quota's prefix that one store has.
+ * The leader of that store counts the part, and evicts from it.
+ *
+ * <p>The <em>last use</em> of a key is its revision, or the time of its last read if that is later. That time is the
+ * store's revision, and on shards cluster time, which their revisions follow.
+ */
+@NullMarked
+package dev.varve.service.quotas;
+
+import org.jspecify.annotations.NullMarked;
