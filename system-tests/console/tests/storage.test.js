@@ -28,6 +28,21 @@ test.both('Storage leads to the prefix that fills the disk', async ({ server, op
   await lists(page, ['a']);
 });
 
+test('Storage shows the use of each quota', async ({ server, open }) => {
+  await server.put('<i>/a', Buffer.alloc(2 << 20));
+  await server.call('PUT', '/v1/quotas?prefix=%3Ci%3E/&max_bytes=1048576');
+  try {
+    const page = await open('#/storage');
+    const row = page.getByRole('table', { name: 'Quotas' }).getByRole('row').nth(1);
+    await eventually(async () =>
+      assert.match(await row.innerText(), /<i>\/\s+2(\.0+)?\sMiB\s+1(\.0+)?\sMiB\s+Refuses now/));
+    await page.getByText('Writes are refused').waitFor();
+    await assertAccessible(page);
+  } finally {
+    await server.call('DELETE', '/v1/quotas?prefix=%3Ci%3E/');
+  }
+});
+
 test('Storage ranks the folders of both separators, and paints the rest', async ({ server, open }) => {
   const many = (prefix, n, bytes) => Array.from({ length: n }, (_, i) => [prefix + i, Buffer.alloc(bytes)]);
   await server.putAll([...many('cache:thumbs:', 110, 1000), ...many('uploads/2026/', 3, 50_000),

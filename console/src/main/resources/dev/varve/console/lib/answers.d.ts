@@ -163,6 +163,19 @@ export interface KeyBound {
   hidden?: boolean;
 }
 
+export interface Quota extends KeyBound {
+  id: number;
+  prefix?: string;
+  prefix64?: string;
+  maxBytes: number;
+  whenFull: string;
+  usedBytes: number;
+  counted: boolean;
+  evictedKeys: number;
+  refusedWrites: number;
+  slowedWrites: number;
+}
+
 export interface ServerEvent {
   time: string;
   kind: string;

@@ -1,18 +1,20 @@
-// Storage: space by prefix and by node, and damage.
+// Storage: space by prefix and by node, quotas, and damage.
 import { History } from '../lib/history.js';
 import { aboutBackups, findings, tone } from '../lib/nodes.js';
 import {
   button, card, count, dateTime, dialog, facts, h, json, may, needs, note, plural, render, size, table,
 } from './keys/frame.js';
 import { disks } from './storage/disks.js';
+import { quotas } from './storage/quotas.js';
 import { space } from './storage/space.js';
-/** @import { Damage, Findings, Usage } from '../lib/answers.js' */
+/** @import { Damage, Findings, Quota, Usage } from '../lib/answers.js' */
 
 export const right = 'monitor';
 
 /** @param {View} view */
 export function show(view) {
   const [warnings, files, damage] = [h('div', 'stack'), h('div', 'grid'), h('div', 'grid')];
+  const limits = h('div', { class: 'stack', hidden: true });
   const history = new History(view);
   /** @type {import('./storage/disks.js').Count | undefined} */
   let all;
@@ -24,7 +26,7 @@ export function show(view) {
     render(files, disks(history, all, sharded));
   }
   const prefixes = space(view, (usage) => counted(usage).catch(() => {}));
-  view.root.append(warnings, prefixes.element, h('div', 'grid', files, damage));
+  view.root.append(warnings, prefixes.element, limits, h('div', 'grid', files, damage));
   view.onchange = prefixes.update;
   let running = false;
 
@@ -47,11 +49,17 @@ export function show(view) {
           `${plural(d.files, 'file')}, ${size(d.bytes)}`]]), !may('admin') && needs('admin', 'A scrub')));
   }, () => (running ? 1000 : 10000));
   view.poll(async () => {
+    /** @type {{quotas: Quota[]}} */
+    const list = await view.get('v1/quotas');
+    limits.hidden = list.quotas.length === 0;
+    render(limits, !limits.hidden && quotas(list.quotas));
+  }, () => (limits.hidden ? 10000 : 2000));
+  view.poll(async () => {
     await history.refresh();
     render(files, disks(history, all, sharded));
     /** @type {Findings} */
     const found = await view.get('v1/admin/findings', { nodes: 'all' });
-    const list = found.findings.filter((f) => tone(f) && /^disk|damage/.test(f.id) && !aboutBackups(f));
+    const list = found.findings.filter((f) => tone(f) && /^disk|damage|quota|eviction/.test(f.id) && !aboutBackups(f));
     render(warnings, list.length > 0 && h('div', 'card', findings(list)));
   }, () => ([...history.nodes.values()].some((samples) => samples.size) ? 10000 : 2000));
 }
