@@ -19,7 +19,7 @@ public final class Trim {
     private static final int FIRST_OF_ROOT = 12;
     private static final int LAST_OF_ROOT = 15;
     private static final int LIBRARIES = 32;
-    private static final int EVENTS = 33;
+    private static final int QUOTAS = 34;
 
     private Trim() {}
 
@@ -46,7 +46,7 @@ public final class Trim {
             deleteRows(frames, KeyRange.successor(kind(USERS)), kind(USERS + 1)); // The row without a name stays.
             deleteRows(frames, kind(ADDRESSES), kind(ADDRESSES + 1));
             deleteRows(frames, kind(FIRST_OF_ROOT), kind(LAST_OF_ROOT + 1));
-            deleteRows(frames, kind(LIBRARIES), kind(EVENTS + 1));
+            deleteRows(frames, kind(LIBRARIES), kind(QUOTAS + 1));
         }
         return frames;
     }

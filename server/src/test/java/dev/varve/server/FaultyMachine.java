@@ -25,6 +25,10 @@ final class FaultyMachine {
     volatile boolean createsFail;
     volatile boolean checksFail;
     volatile boolean checksHang;
+
+    /** The reads of the thread with this name fail. */
+    volatile String failingReader = "";
+
     volatile Duration clockAhead = Duration.ZERO;
 
     Environment environment() {
@@ -78,6 +82,11 @@ final class FaultyMachine {
     }
 
     private Object call(Object target, Method method, Object[] arguments) throws Throwable {
+        if (method.getName().startsWith("read")
+                && !failingReader.isEmpty()
+                && Thread.currentThread().getName().equals(failingReader)) {
+            throw new IOException("Input/output error");
+        }
         try {
             Object result = method.invoke(target, arguments);
             return result instanceof StoreFile file ? proxy(StoreFile.class, file) : result;

@@ -6,7 +6,13 @@ import static dev.varve.server.SharedServer.assertProblem;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.RawClient.Answer;
+import dev.varve.storage.Durability;
+import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.UserRows;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -25,12 +31,13 @@ class QuotaTest {
     @TempDir
     private Path directory = Path.of("");
 
+    private final FaultyMachine machine = new FaultyMachine();
     private VarveServer server;
     private QuotaClient client;
 
     @BeforeEach
     void start() throws IOException {
-        server = VarveServer.start(QuotaClient.options(directory).build());
+        server = VarveServer.start(QuotaClient.options(directory).build(), machine.environment());
         client = new QuotaClient(server);
     }
 
@@ -175,6 +182,58 @@ class QuotaTest {
             assertThat(client.call("RPUSH", "c/list", item)).matches(":\\d\\d?");
             assertThat(client.du("c/")).isLessThan(3L * MIB);
         }
+    }
+
+    @Test
+    @Tag("proof")
+    void aCacheOfManySmallKeysInTablesIsSampled() {
+        long limit = 3 * MIB;
+        client.set("c/", limit, "evict");
+        for (int batch = 0; batch < 100; batch++) {
+            List<String> command = new ArrayList<>(List.of("MSET"));
+            for (int i = 4000 * batch; i < 4000 * (batch + 1); i++) {
+                command.addAll(List.of("c/" + Integer.toHexString(i * 0x9e3779b1), "v".repeat(i % 20)));
+            }
+            assertThat(client.callAll(List.of(command))).containsOnly("+OK");
+            if (batch % 10 == 9) {
+                server.store().flush();
+            }
+        }
+        assertThat(client.awaitEviction("c/")).isBetween(limit * 8 / 10, limit * 11 / 10);
+    }
+
+    @Test
+    @Tag("proof")
+    void aPrefixThatCannotBeCountedTakesWritesAndLosesNothingUntilItCan() {
+        client.fill(keys("c/", 0, 2000));
+        server.store().flush();
+        machine.failingReader = "varve-quotas";
+        client.set("c/", MIB, "evict");
+
+        assertThat(client.fill(keys("c/", 2000, 2200))).containsOnly("+OK");
+        assertThat(client.http("GET /v1/quotas").text()).contains("\"counted\":false", "\"evictedKeys\":0");
+        machine.failingReader = "";
+        assertThat(client.awaitEviction("c/")).isGreaterThan(7L * MIB / 10);
+    }
+
+    @Test
+    void whileARowCannotBeReadTheFormerQuotasHold() {
+        client.set("t/", MIB, "refuse");
+        assertThat(client.call("SET", "t/large", "x".repeat(MIB))).isEqualTo("+OK");
+        FrameEncoder row = new FrameEncoder(0)
+                .add(FrameKind.PUT, true, Frames.SYSTEM, new byte[] {UserRows.QUOTAS, 'u'}, new byte[] {99});
+        server.store()
+                .writer()
+                .prepare(new WriteBatch(), row, Durability.MAJORITY, (_, _) -> {})
+                .submit();
+
+        ShardedCluster.until(
+                "a finding", () -> client.http("GET /v1/admin/findings").text().contains("quotas-unreadable"));
+        ShardedCluster.until("writes are refused", () -> call("SET t/new 1").startsWith("-OOM"));
+        assertThat(call("SET u 1")).isEqualTo("+OK");
+        assertThat(client.http("GET /v1/quotas", "").text()).contains("quotas cannot be read");
+        assertThat(client.http("PUT /v1/quotas?prefix=a&max_bytes=" + MIB, "").text())
+                .contains("cannot be read");
     }
 
     @Test

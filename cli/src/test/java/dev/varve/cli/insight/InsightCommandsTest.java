@@ -133,7 +133,8 @@ class InsightCommandsTest {
         serve(new SpaceUsage(1_205_400, 785L << 20, true, true, 3, children));
         assertThat(Manual.text()).contains("$ varve du shop/ --limit 2\n" + out("du", "shop/", "--limit", "2") + "```");
         assertThat(shell.out()).containsPattern("~700 MiB +~1,200,000 +89% +█{17}▉ +shop/logs/\n");
-        assertThat(server.requests).containsExactly("/v1/admin/usage?prefix=shop%2F&limit=2&timeout=30000ms");
+        assertThat(server.requests)
+                .containsExactly("/v1/admin/usage?prefix=shop%2F&limit=2&timeout=30000ms", "/v1/quotas");
         assertThat(SpaceUsage.FORM
                         .parse(out("du", "user:", "--separator", ":", "-o", "json"))
                         .own()

@@ -173,21 +173,22 @@ public final class QuotaMeter {
     }
 
     /**
-     * Sets what writes are judged by, and lets those that wait try again if they can pass now.
+     * Sets what writes are judged by, and lets those that wait try again if they pass or fail now.
      *
      * @param used the size of the prefix in the whole cluster, as it was last counted
      * @param ceiling see {@link Tally#admittedBytes}
      * @param stepBytes the keeper is woken when so much more has been written
      */
     public void allow(long used, long ceiling, long stepBytes) {
-        boolean hasRoom;
+        boolean endsWaits;
         synchronized (this) {
+            boolean becomesFull = !quota.evicts() && usedBytes < quota.maxBytes() && used >= quota.maxBytes();
             usedBytes = used;
             ceilingBytes = ceiling;
             alarmBytes = writtenBytes + stepBytes;
-            hasRoom = writtenBytes + pendingBytes < ceiling || (!quota.evicts() && used >= quota.maxBytes());
+            endsWaits = becomesFull || writtenBytes + pendingBytes < ceiling;
         }
-        if (hasRoom) {
+        if (endsWaits) {
             retryWaiters();
         }
     }

@@ -30,6 +30,9 @@ final class PartCount implements Job, KeySample.Visitor {
     /** The sample skips at most this part of what it has counted before. The error is then about 3 %. */
     private static final int GAP_DIVISOR = 512;
 
+    /** The sample skips nothing among so many keys and rows, so the count of a small part is exact. */
+    private static final int EXACT_ENTRIES = 20_000;
+
     private static final int PICKS = 512;
 
     /** A pick keeps only so much of its key. */
@@ -46,6 +49,7 @@ final class PartCount implements Job, KeySample.Visitor {
     private final List<Pick> picks = new ArrayList<>();
     private long keys;
     private long bytes;
+    private long entries;
 
     /** The mean distance between two picks, in bytes; 0 if the count picks nothing. */
     private double spacing;
@@ -121,6 +125,7 @@ final class PartCount implements Job, KeySample.Visitor {
     @Override
     public void row(byte[] key, long rowBytes, int weight) {
         bytes += weight * rowBytes;
+        entries++;
         if (spacing > 0 && nextPick < bytes) {
             pick(key);
         }
@@ -143,6 +148,6 @@ final class PartCount implements Job, KeySample.Visitor {
 
     @Override
     public KeySample.@Nullable Gap gap() {
-        return new KeySample.Gap(keys / GAP_DIVISOR, bytes / GAP_DIVISOR, null);
+        return entries < EXACT_ENTRIES ? null : new KeySample.Gap(keys / GAP_DIVISOR, bytes / GAP_DIVISOR, null);
     }
 }
