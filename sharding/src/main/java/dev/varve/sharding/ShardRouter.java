@@ -121,6 +121,11 @@ public final class ShardRouter {
         drain.submit(new Write(command, deadlineNanos, callback));
     }
 
+    /** Returns the highest revision that a client has got from this node. */
+    public long answered() {
+        return floor.get();
+    }
+
     /** Notes a revision that a client gets from this node. Later writes through this node get higher ones. */
     public void answered(long revision) {
         if (revision > floor.get()) {

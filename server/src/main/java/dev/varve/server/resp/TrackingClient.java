@@ -181,7 +181,7 @@ final class TrackingClient implements Tracking.Cache {
                 usesFullNames |=
                         connection.database().number() == 0 && databaseOf(key).number() != 0;
                 if (tracks) {
-                    tracker.track(key);
+                    tracker.track(key, operation.onlyReads() ? after : 0);
                 }
             }
             for (byte[] key : changed) {
@@ -234,8 +234,12 @@ final class TrackingClient implements Tracking.Cache {
     /** Called after each reply. */
     void replied(PendingAnswer answer) {
         if (answer.equals(unanswered.peek())) {
-            unanswered.remove();
             answered++;
+            for (Operation operation : unanswered.remove().direct.operations()) {
+                if (operation.onlyReads()) {
+                    tracker.answered(operation.keys(), answered);
+                }
+            }
             sendHeld();
         }
     }

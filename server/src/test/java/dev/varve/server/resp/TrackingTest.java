@@ -51,6 +51,24 @@ class TrackingTest extends WaitingFixture {
         assertThat(next(client)).isEqualTo(ALL);
     }
 
+    /** The log can report the first write after the read that has seen it. A client may miss that invalidation. */
+    @Test
+    void aKeyThatIsReadJustAfterAWriteIsInvalidatedByTheNextOne() throws Exception {
+        RedisSocket client = tracking(connect(), "");
+        for (int i = 0; i < 5; i++) {
+            String key = "k" + i;
+            send(client, "SET " + key + " 1", "MGET " + key + " a" + i + " b" + i);
+            assertThat(List.of(next(client), next(client))).containsExactly("+OK", "*3 1 _ _");
+            call(other, "SET a" + i + " 1");
+            until("the log is read", () -> next(client).equals(invalidation("a" + key.substring(1))));
+
+            call(other, "SET " + key + " 2");
+            call(other, "SET b" + i + " 1");
+
+            assertThat(List.of(next(client), next(client))).containsExactly(invalidation(key), invalidation("b" + i));
+        }
+    }
+
     @Test
     void aRangeDeleteEmptiesOnlyTheCachesThatItConcerns() throws Exception {
         RedisSocket inside = tracking(connect(), "");

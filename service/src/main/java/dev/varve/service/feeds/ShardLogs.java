@@ -11,6 +11,7 @@ import dev.varve.service.ServiceException;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -119,6 +120,17 @@ public final class ShardLogs {
 
     void learn(Descriptor descriptor) {
         shards.learn(descriptor);
+    }
+
+    /** Returns a revision that no write exceeds which a client has read on this node. */
+    public long answered() {
+        try {
+            return isSharded()
+                    ? shards.router().answered()
+                    : served.replica().store().revision();
+        } catch (StoreException e) { // The store is being replaced.
+            return Long.MAX_VALUE;
+        }
     }
 
     /** Lets the later writes of this node's clients exceed a revision that one of them gets. */

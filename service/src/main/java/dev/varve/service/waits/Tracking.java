@@ -18,6 +18,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.SequencedMap;
 import java.util.SequencedSet;
 import java.util.Set;
@@ -31,6 +32,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * The keys that the clients of a node cache. It follows the log, so it reports a write on any node and by any protocol.
  * A key is tracked <em>before</em> it is read. So a write that the read misses finds the key here. Thread-safe.
+ *
+ * <p>The log may also report a write that the read has seen. The key then stays tracked, since a client such as Lettuce
+ * can handle that invalidation before it has put the reply into its cache.
  *
  * <p>The keys take at most half of the {@link WaitingMemory}, and their number has a limit too. Beyond either, the
  * tenant with the most loses old ones, which are reported as changed.
@@ -64,6 +68,15 @@ public final class Tracking implements AutoCloseable {
      * @param items the pairs of a key and a client
      */
     public record Size(int keys, long items, int prefixes) {}
+
+    /**
+     * What the reads of a tracked key have seen.
+     *
+     * @param least a revision that all of them include
+     * @param most a revision that none of them exceeds
+     * @param pending the number of the last one until it is answered; otherwise 0
+     */
+    private record Reads(long least, long most, long pending) {}
 
     /** Receives what a client must drop. It is called on any thread, under a lock, and must not block. */
     public interface Cache {
@@ -193,8 +206,8 @@ public final class Tracking implements AutoCloseable {
         private final Tenant tenant;
         private Caller caller;
 
-        /** Each key has a revision that all its reads include. The least recently read key is the first. */
-        private SequencedMap<String, Long> keys = new LinkedHashMap<>();
+        /** The least recently read key is the first. */
+        private SequencedMap<String, Reads> keys = new LinkedHashMap<>();
 
         /** The keys that stay tracked at their next change. */
         private Set<String> kept = new HashSet<>();
@@ -246,8 +259,12 @@ public final class Tracking implements AutoCloseable {
             }
         }
 
-        /** Reports the next change of a key, which the client is about to read. */
-        public void track(byte[] key) {
+        /**
+         * Reports the next change of a key, which the client is about to read.
+         *
+         * @param read the number with which the client will call {@link #answered}; 0 if it will not
+         */
+        public void track(byte[] key, long read) {
             String name = Names.of(key);
             long applied = appliedRevision();
             synchronized (Tracking.this) {
@@ -261,8 +278,21 @@ public final class Tracking implements AutoCloseable {
                     byKey.computeIfAbsent(name, _ -> new HashSet<>(2)).add(this);
                     byTenant.computeIfAbsent(tenant, _ -> new LinkedHashSet<>()).add(this);
                 }
-                keys.putLast(name, keys.getOrDefault(name, applied));
+                Reads before = keys.getOrDefault(name, new Reads(applied, 0, 0));
+                keys.putLast(name, new Reads(before.least, before.most, Math.max(before.pending, read)));
                 evictBeyondLimit();
+            }
+        }
+
+        /** Notes that the read with this number is answered. */
+        public void answered(List<byte[]> read, long number) {
+            long revision = logs.answered();
+            synchronized (Tracking.this) {
+                for (byte[] key : read) {
+                    keys.computeIfPresent(
+                            Names.of(key),
+                            (_, reads) -> reads.pending == number ? new Reads(reads.least, revision, 0) : reads);
+                }
             }
         }
 
@@ -282,12 +312,14 @@ public final class Tracking implements AutoCloseable {
          * @param revision 0 if it is unknown
          */
         private @Nullable Change written(String name, byte[] key, long revision) {
-            if (revision != 0 && revision <= keys.getOrDefault(name, 0L)) {
+            Reads reads = Objects.requireNonNull(keys.get(name));
+            if (revision != 0 && revision <= reads.least) {
                 return null;
             } else if (kept.remove(name)) {
                 return new Change(key, revision);
+            } else if (reads.pending == 0 && (revision == 0 || revision > reads.most)) {
+                drop(name);
             }
-            drop(name);
             return new Change(key, 0);
         }
 
