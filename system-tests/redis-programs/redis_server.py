@@ -8,10 +8,10 @@ from common import until
 class Redis:
     name, kills, secret = "Redis", 0, ""
 
-    def __init__(self, port, directory):
+    def __init__(self, port, directory, options=()):
         self.ports = [port]
-        self.process = subprocess.Popen(["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", ""],
-                                        cwd=directory, stdout=subprocess.DEVNULL)
+        command = ["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", "", *options]
+        self.process = subprocess.Popen(command, cwd=directory, stdout=subprocess.DEVNULL)
 
     def ports_for(self, program):
         return self.ports

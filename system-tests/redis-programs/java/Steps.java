@@ -4,6 +4,7 @@ import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.BooleanSupplier;
 
 /** What the Java programs share; see trial.py. */
 final class Steps {
@@ -22,6 +23,16 @@ final class Steps {
     static void expect(String what, Object found, Object wanted) {
         if (!Objects.equals(found, wanted)) {
             System.out.println("wrong " + what + ": " + found + ", not " + wanted);
+        }
+    }
+
+    /** Waits until a condition holds, and reports it if that takes a minute. */
+    static void until(String what, BooleanSupplier condition) throws InterruptedException {
+        for (long end = System.nanoTime() + 60_000_000_000L; !condition.getAsBoolean(); Thread.sleep(10)) {
+            if (System.nanoTime() - end > 0) {
+                System.out.println("wrong not in time: " + what);
+                System.exit(1);
+            }
         }
     }
 

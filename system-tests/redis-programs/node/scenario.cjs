@@ -5,6 +5,7 @@ const ports = process.env.PORTS.split(',').map(Number);
 const sentinels = ports.map((port) => ({host: '127.0.0.1', port}));
 const password = process.env.SECRET || undefined;
 
+exports.ports = ports;
 /** The options of ioredis. */
 exports.address = ports.length === 1
     ? {...sentinels[0], password}
@@ -17,6 +18,16 @@ exports.sleep = (millis) => new Promise((resolve) => setTimeout(resolve, millis)
 exports.expect = (what, found, wanted) => {
     if (JSON.stringify(found) !== JSON.stringify(wanted)) {
         exports.say('wrong', `${what}: ${JSON.stringify(found)}, not ${JSON.stringify(wanted)}`);
+    }
+};
+
+/** Waits until a condition holds, and reports it if that takes a minute. */
+exports.until = async (what, condition) => {
+    for (const end = Date.now() + 60000; !await condition(); await exports.sleep(10)) {
+        if (Date.now() > end) {
+            exports.say('wrong', `not in time: ${what}`);
+            process.exit(1);
+        }
     }
 };
 
