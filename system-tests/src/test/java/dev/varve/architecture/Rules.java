@@ -89,7 +89,7 @@ final class Rules {
 
     /** What protocols may use below the service: the words of a command, but neither the sequencer nor a store. */
     private static final String VOCABULARY =
-            "dev\\.varve\\.(commands\\.(functions\\..*|operations\\..*|sharing\\..*|Write|WaitObserver.*|Consistency)|storage\\.(Durability|KeyRange))";
+            "dev\\.varve\\.(commands\\.(events\\..*|functions\\..*|operations\\..*|sharing\\..*|Write|WaitObserver.*|Consistency)|storage\\.(Durability|KeyRange))";
 
     private Rules() {}
 

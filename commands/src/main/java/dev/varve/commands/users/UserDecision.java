@@ -1,6 +1,5 @@
 package dev.varve.commands.users;
 
-import dev.varve.commands.SystemRows;
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.functions.LibraryChange;
 import dev.varve.commands.quotas.QuotaChange;
@@ -9,6 +8,7 @@ import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,14 +18,15 @@ import org.jspecify.annotations.Nullable;
  * @param message the refusal in words; empty if there is none
  * @param rows the users whose rows are written
  * @param removed the user whose row is deleted, or null
- * @param others the rows of libraries, quotas or settings that are changed, or null
+ * @param others adds the changed rows of libraries, quotas or settings; or null
  */
+@SuppressWarnings("exports") // FrameEncoder is exported only to some modules.
 public record UserDecision(
         @Nullable Refusal refusal,
         String message,
         List<User> rows,
         @Nullable String removed,
-        @Nullable SystemRows others) {
+        @Nullable UnaryOperator<FrameEncoder> others) {
 
     private static final int RIGHTS_MAX = 1000;
     private static final byte[] NOTHING = {};
@@ -224,6 +225,6 @@ public record UserDecision(
         if (removed != null) {
             frames.add(FrameKind.DELETE, frames.frames() == 0, Frames.SYSTEM, UserRow.key(removed), NOTHING);
         }
-        return others == null ? frames : others.addTo(frames);
+        return others == null ? frames : others.apply(frames);
     }
 }

@@ -70,7 +70,7 @@ final class RandomPlaces extends RandomCollections {
     @Override
     Reply comparable(List<String> command, Reply reply) {
         String[] parts = reply.text().split("(?<=^,)|(?<=^\\$\\d\\d) ", 2);
-        String text = parts.length == 2 && parts[1].matches("-?\\d+\\.\\d{8,}(e-\\d+)?")
+        String text = parts.length == 2 && parts[1].matches("-?\\d+\\.\\d{8,}(e[+-]\\d+)?")
                 ? parts[0].charAt(0) + Float.toString((float) Double.parseDouble(parts[1]))
                 : reply.text();
         return new Reply(
