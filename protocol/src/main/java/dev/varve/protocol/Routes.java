@@ -40,6 +40,10 @@ public final class Routes {
     public static final String LIVEZ = "/livez";
     public static final String READYZ = "/readyz";
     public static final String METRICS = "/metrics";
+
+    /** The address for Redis clients. */
+    public static final String RESP = "/v1/resp";
+
     public static final String DAMAGE = "/v1/admin/damage";
     public static final String SCRUB = "/v1/admin/scrub";
 

@@ -109,6 +109,9 @@ final class ClientPorts {
                                     version(),
                                     environment.wallClock(),
                                     environment.random()));
+            if (resp != null) {
+                http.setRespAddress(resp.advertised());
+            }
         } catch (Throwable e) {
             loops.close();
             throw e;

@@ -98,6 +98,11 @@ public final class HttpListener {
         server.setWarmingUp(warmingUp);
     }
 
+    /** Sets what {@code /v1/resp} answers. */
+    public void setRespAddress(String address) {
+        server.setRespAddress(address);
+    }
+
     /** Returns whether requests without a secret have no rights, whatever the rights of {@code anonymous} are. */
     public boolean requiresSecret() {
         return server.security().requiresSecret();

@@ -28,6 +28,7 @@ final class ServerContext extends PortContext {
     private final boolean console;
     private volatile HostCheck hostCheck = HostCheck.NONE;
     private volatile boolean warmingUp;
+    private volatile @Nullable String respAddress;
 
     ServerContext(
             SizeLimits limits, ReadPool readPool, NetworkContext network, PortSecurity security, boolean console) {
@@ -125,6 +126,16 @@ final class ServerContext extends PortContext {
 
     void setWarmingUp(boolean slow) {
         warmingUp = slow;
+    }
+
+    /** The address that this node advertises to Redis clients, or null. */
+    @Nullable
+    String respAddress() {
+        return respAddress;
+    }
+
+    void setRespAddress(String address) {
+        respAddress = address;
     }
 
     /** Sets the check as soon as the port is known. */

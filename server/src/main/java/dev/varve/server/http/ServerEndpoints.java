@@ -1,6 +1,7 @@
 package dev.varve.server.http;
 
 import dev.varve.protocol.Problem;
+import dev.varve.protocol.RespStatus;
 import dev.varve.protocol.Routes;
 import dev.varve.server.metrics.MetricsPage;
 import dev.varve.server.metrics.OperationKind;
@@ -19,10 +20,11 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The routes for the state of this server: a welcome page, probes, and metrics for Prometheus. */
+/** The routes for the state of this server: a welcome page, its Redis port, probes, and metrics. */
 final class ServerEndpoints {
 
     static final List<Endpoint> ENDPOINTS = List.of(
+            Endpoint.read(Routes.RESP, Permission.ANY_USER, OperationKind.OTHER, parameters -> ServerEndpoints::resp),
             Endpoint.read("/", Permission.NONE, OperationKind.OTHER, parameters -> ServerEndpoints::welcome)
                     .withoutStore(),
             Endpoint.read(Routes.OPENAPI, Permission.NONE, OperationKind.OTHER, parameters -> ServerEndpoints::openApi)
@@ -87,6 +89,13 @@ final class ServerEndpoints {
                 throw new UncheckedIOException(e);
             }
         }
+    }
+
+    private static void resp(HttpConnection connection, Request request, byte[] body) {
+        ServerContext server = connection.server();
+        RespStatus status = new RespStatus(
+                server.respAddress(), Long.toHexString(server.keys().incarnation()));
+        connection.json(request, AnswerWriter.utf8(status.toJson()));
     }
 
     private static void live(HttpConnection connection, Request request, byte[] body) {

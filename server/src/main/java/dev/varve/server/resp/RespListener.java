@@ -65,6 +65,11 @@ public final class RespListener {
         server.serve(services, access);
     }
 
+    /** The {@code host:port} that clients are told. */
+    public String advertised() {
+        return advertised;
+    }
+
     /** The address of the port, with its actual number if the requested number was 0. */
     public InetSocketAddress address() {
         return port.address();

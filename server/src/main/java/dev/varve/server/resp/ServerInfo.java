@@ -1,6 +1,7 @@
 package dev.varve.server.resp;
 
 import dev.varve.commands.functions.Libraries;
+import dev.varve.protocol.RespStatus;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Plan;
@@ -124,7 +125,9 @@ final class ServerInfo {
                         "redis_mode:" + server.mode(),
                         "arch_bits:" + System.getProperty("sun.arch.data.model", "64"),
                         "run_id:" + server.runId(),
-                        "tcp_port:" + server.port());
+                        "tcp_port:" + server.port(),
+                        RespStatus.INFO_FIELD + ":"
+                                + Long.toHexString(server.keys().incarnation()));
             case MEMORY -> lines("maxmemory:0", "maxmemory_human:0B", "maxmemory_policy:noeviction");
             case PERSISTENCE -> lines("loading:0", "async_loading:0", "aof_enabled:1");
             // Redisson waits for as many replicas as it finds here.

@@ -67,6 +67,8 @@ class EndpointsTest {
                         entry("HEAD /readyz", Permission.NONE),
                         entry("GET /v1/whoami", Permission.ANY_USER),
                         entry("HEAD /v1/whoami", Permission.ANY_USER),
+                        entry("GET /v1/resp", Permission.ANY_USER),
+                        entry("HEAD /v1/resp", Permission.ANY_USER),
                         entry("GET /read", Permission.READ),
                         entry("HEAD /read", Permission.READ),
                         entry("GET /range", Permission.READ),

@@ -209,6 +209,7 @@ final class Requests {
             NOTHING GET /livez
             NOTHING GET /readyz
             LOGIN GET /v1/whoami
+            LOGIN GET /v1/resp
             MONITOR GET /metrics
             MONITOR GET /v1/cluster
             MONITOR GET /v1/cluster/digests
