@@ -33,11 +33,8 @@ async function until(what, condition) {
 }
 
 function start(...words) {
-    const target = [
-        '--url', nodes.map(({url}) => url).join(),
-        '--resp', nodes.map(({port}) => `127.0.0.1:${port}`).join(),
-    ];
-    const child = spawn(VARVE, [...words, ...target], {stdio: ['ignore', 'inherit', 'pipe']});
+    const child = spawn(VARVE, [...words, '--url', nodes.map(({url}) => url).join()],
+        {stdio: ['ignore', 'inherit', 'pipe']});
     child.said = '';
     child.stderr.on('data', (text) => {
         child.said += text;
@@ -52,22 +49,8 @@ async function varve(...words) {
     assert.equal(await start(...words).ended, 0, words.join(' '));
 }
 
-// Returns the keys with their types and values, and whether they expire. BullMQ's short locks may end at any moment.
-async function contents(server) {
-    const readers = {
-        string: (key) => server.get(key),
-        hash: (key) => server.hgetall(key),
-        list: (key) => server.lrange(key, 0, -1),
-        set: async (key) => (await server.smembers(key)).sort(),
-        zset: (key) => server.zrange(key, 0, -1, 'WITHSCORES'),
-        stream: (key) => server.xrange(key, '-', '+'),
-    };
-    const keys = (await server.keys('*')).filter((key) => !/:(lock|stalled-check)$/.test(key)).sort();
-    return Promise.all(keys.map(async (key) => {
-        const [type, seconds] = [await server.type(key), await server.ttl(key)];
-        return {key, type, value: await readers[type](key), expires: seconds > 0 && seconds < 2 * SESSION_SECONDS};
-    }));
-}
+// Exits with 0 only if all keys, types, values and deadlines are equal. A slow machine delays reads and writes.
+const verify = () => varve('import', source, '--all-databases', '--verify', '--tolerance', '1m');
 
 function startWorker(port, millis) {
     return new Worker('numbers', async (job) => {
@@ -141,7 +124,7 @@ async function main() {
     const moved = new Redis(at(nodes[0].port));
     following.kill('SIGTERM');
     assert.equal(await following.ended, 0);
-    assert.deepEqual(await contents(moved), await contents(old));
+    await verify();
 
     const worker = startWorker(nodes[0].port, 0);
     await until('all jobs are done', () => runs.size === jobs);
@@ -151,7 +134,8 @@ async function main() {
 
     await old.flushall();
     await varve('export', source);
-    assert.deepEqual(await contents(moved), await contents(old));
+    await verify();
+    assert.equal(await old.get('counter'), String(jobs));
     console.log(`${jobs} jobs have run once each, ${waiting} of them on Varve.`);
 }
 

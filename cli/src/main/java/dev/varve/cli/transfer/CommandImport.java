@@ -4,9 +4,11 @@ import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.ExitCode;
+import dev.varve.cli.Failure;
 import dev.varve.cli.Usage;
 import dev.varve.client.VarveClient;
 import dev.varve.transfer.Outage;
+import dev.varve.transfer.TransferException;
 import dev.varve.transfer.dump.AofFiles;
 import dev.varve.transfer.follow.AofImport;
 import dev.varve.transfer.follow.Following;
@@ -49,14 +51,17 @@ final class CommandImport {
         }
         Scope scope = source.scopeOfCommands(console);
         AofFiles log = follow.isGiven() ? null : source.log();
-        if (!resp.isGiven()) {
-            throw new Usage((log == null ? "--follow and --finish send" : "An AOF is imported by sending its")
-                    + " commands to the Redis port of Varve. Start the server with --resp, and give the same"
-                    + " --resp HOST:PORT here.");
+        RespFinder port = resp.finder(connection);
+        try {
+            port.connect().close();
+        } catch (TransferException e) {
+            throw new Failure(
+                    (log == null ? "--follow and --finish need" : "The import of an AOF needs")
+                            + " the Redis port of Varve. " + e.getMessage(),
+                    e);
         }
-        resp.connect(connection).close();
         try (VarveClient client = connection.connect(connection.url(), Outage.clientOptions(options.patience()))) {
-            Move move = new Move(client, () -> resp.open(connection), scope, options, console.ticker(), display);
+            Move move = new Move(client, port, scope, options, console.ticker(), display);
             if (follow.finishes()) {
                 return finish(move);
             }

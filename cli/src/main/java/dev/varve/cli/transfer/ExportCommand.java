@@ -40,7 +40,7 @@ import picocli.CommandLine.Parameters;
         name = "export",
         description = {
             "Writes entries to Redis, a JSON or CSV file, a directory or a zip file, in the order of their keys.",
-            "Redis gets all types and databases, with deadlines and consumer groups, and with --resp the functions.",
+            "Redis gets all types and databases, with deadlines, consumer groups and functions.",
             "In a directory or zip file, the path of a file is its key. Keys that are not safe paths"
                     + " (absolute, with '..', not UTF-8 in a zip file, or 'app/db' beside 'app') are skipped and"
                     + " reported, and the exit code is 1. NDJSON and CSV take every key.",

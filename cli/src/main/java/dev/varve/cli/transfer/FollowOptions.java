@@ -8,7 +8,7 @@ final class FollowOptions {
     @Option(
             names = "--follow",
             description = "Redis: act as a replica. Copy all keys, and then apply each write until Ctrl-C or SIGTERM."
-                    + " No key expires until then. Needs --resp.")
+                    + " No key expires until then. Varve needs a port for Redis clients.")
     private boolean follows;
 
     @Option(

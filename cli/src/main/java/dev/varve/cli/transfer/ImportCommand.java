@@ -17,6 +17,7 @@ import dev.varve.transfer.Wording;
 import dev.varve.transfer.check.DataCheck;
 import dev.varve.transfer.dump.DumpFile;
 import dev.varve.transfer.follow.Move;
+import dev.varve.transfer.follow.UnfinishedMoves;
 import dev.varve.transfer.importer.Importer;
 import dev.varve.transfer.importer.Journal;
 import dev.varve.transfer.importer.Source;
@@ -134,6 +135,9 @@ public final class ImportCommand implements Callable<Integer> {
             MoveContext context = scope == null ? null : MoveContext.of(console, connection, move, scope, client, wait);
             if (context != null && move.verifies()) {
                 return new Verification(context).run(items);
+            } else if (scope != null) {
+                Outage outage = new Outage(wait, console.ticker(), console::say);
+                UnfinishedMoves.of(client, outage).requireNoneIn(scope.ranges(false));
             }
             try (ImportEnd end = context == null ? null : new ImportEnd(context, items);
                     Journal journal = journal(source.fingerprint(items))) {

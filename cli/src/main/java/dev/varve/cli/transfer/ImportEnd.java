@@ -44,7 +44,7 @@ final class ImportEnd implements AutoCloseable {
                 ? new Surplus(move.scope(), MoveContext.temporaryDirectory(), MoveContext.CLOCK)
                 : null;
         if (move.options().resp().isGiven()) {
-            move.options().resp().connect(move.connection()).close(); // A wrong address shows before the long import.
+            move.port().connect().close(); // A wrong address shows before the long import.
         }
     }
 
@@ -67,24 +67,23 @@ final class ImportEnd implements AutoCloseable {
         return isDone;
     }
 
+    /** Servers and users that cannot have functions can import keys, so only {@code --resp} makes them a must. */
     private boolean copyLibraries() throws IOException {
-        RespOption resp = move.options().resp();
+        String count = "functions";
         try {
             Map<String, byte[]> all = source.libraries();
-            String count = Wording.count(all.size(), "library", "libraries");
-            if (!all.isEmpty() && resp.isGiven()) {
-                try (RedisConnection varve = resp.connect(move.connection())) {
+            count = Wording.count(all.size(), "library", "libraries") + " of functions";
+            if (!all.isEmpty()) {
+                try (RedisConnection varve = move.port().connect()) {
                     RedisFunctions.load(varve, all.values());
                 }
                 libraries = all.size();
-                console.say("Loaded " + count + " of functions.");
-            } else if (!all.isEmpty()) {
-                console.say("Not imported: " + count + " of functions. Add --resp with the Redis port of Varve.");
+                console.say("Loaded " + count + ".");
             }
             return true;
         } catch (TransferException e) {
-            console.say(Printable.line(String.valueOf(e.getMessage())));
-            return !resp.isGiven();
+            console.say(Printable.line("Not imported: " + count + ". " + e.getMessage()));
+            return !move.options().resp().isGiven();
         }
     }
 

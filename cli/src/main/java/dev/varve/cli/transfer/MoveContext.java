@@ -29,6 +29,10 @@ record MoveContext(
         return new MoveContext(console, connection, options, scope, new StoredKeys(client, outage, CLOCK));
     }
 
+    RespFinder port() {
+        return options.resp().finder(connection);
+    }
+
     static Path temporaryDirectory() {
         return Path.of(System.getProperty("java.io.tmpdir"));
     }

@@ -3,6 +3,7 @@ package dev.varve.cli.transfer;
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.Failure;
+import dev.varve.cli.Printable;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
@@ -28,6 +29,8 @@ final class RedisExport {
 
     @Mixin
     private RedisTlsOptions tls = new RedisTlsOptions();
+
+    private @Nullable String whyNoLibraries;
 
     boolean isGiven() {
         return resp.isGiven() || tls.isGiven();
@@ -63,14 +66,16 @@ final class RedisExport {
         }
     }
 
+    /** Servers and users that cannot show functions can export keys, so only {@code --resp} makes them a must. */
     private Map<String, byte[]> libraries(ConnectionOptions connection) throws IOException {
-        if (!resp.isGiven()) {
-            return Map.of();
-        }
-        try (RedisConnection varve = resp.connect(connection)) {
+        try (RedisConnection varve = resp.finder(connection).connect()) {
             return RedisFunctions.list(varve);
         } catch (TransferException e) {
-            throw new Failure(e.getMessage() + " Leave out --resp to export only the keys.", e);
+            if (resp.isGiven()) {
+                throw new Failure(e.getMessage() + " Leave out --resp to export only the keys.", e);
+            }
+            whyNoLibraries = e.getMessage();
+            return Map.of();
         }
     }
 
@@ -84,8 +89,8 @@ final class RedisExport {
 
     /** Says what became of the functions, and what Redis lacks. Returns whether it lacks nothing. */
     boolean report(Console console, RedisSink sink) {
-        if (!resp.isGiven()) {
-            console.say("Functions were not exported. If you use any, add --resp with the Redis port of Varve.");
+        if (whyNoLibraries != null) {
+            console.say(Printable.line("Functions were not exported. " + whyNoLibraries));
         } else if (sink.libraries() > 0) {
             console.say("Loaded " + Wording.count(sink.libraries(), "library", "libraries") + " of functions.");
         }

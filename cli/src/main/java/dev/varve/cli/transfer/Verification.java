@@ -100,19 +100,24 @@ final class Verification {
         (source.isWhole() ? notes : problems).addAll(source.findings());
     }
 
+    /** Libraries belong to a whole server. So beside a part of the keys, Varve may have further ones. */
     private void compareLibraries(Source source) throws IOException {
-        RespOption resp = move.options().resp();
+        boolean isDemanded = move.options().resp().isGiven();
+        boolean mayHaveSome = true;
         try {
             Map<String, byte[]> ofRedis = source.libraries();
-            if (resp.isGiven()) {
-                try (RedisConnection varve = resp.connect(move.connection())) {
-                    compareLibraries(ofRedis, RedisFunctions.list(varve));
+            mayHaveSome = isDemanded || !ofRedis.isEmpty();
+            if (mayHaveSome || move.scope().isEverything()) {
+                try (RedisConnection varve = move.port().connect()) {
+                    Map<String, byte[]> ofVarve = RedisFunctions.list(varve);
+                    ofVarve.keySet().removeIf(name -> !move.scope().isEverything() && !ofRedis.containsKey(name));
+                    compareLibraries(ofRedis, ofVarve);
                 }
-            } else if (!ofRedis.isEmpty()) {
-                notes.add("The functions were not compared. Add --resp with the Redis port of Varve.");
             }
         } catch (TransferException e) {
-            (resp.isGiven() ? problems : notes).add(e.getMessage());
+            if (mayHaveSome) {
+                (isDemanded ? problems : notes).add("The functions were not compared. " + e.getMessage());
+            }
         }
     }
 

@@ -5,80 +5,25 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import dev.varve.cli.ExitCode;
-import dev.varve.cli.Shell;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
 import dev.varve.testkit.network.FreePort;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;
+import io.netty.pkitesting.CertificateBuilder;
+import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;
-import java.util.ArrayList;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
-import java.util.Objects;
-import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** {@code varve import --follow}, in a thread. An interrupt of that thread stands for Ctrl-C. */
+/** {@code varve import --follow} into one server. */
 @Tag("proof")
-class FollowTest extends RedisFixture {
-
-    private static final String NO_DELAY = "repl-diskless-sync-delay 0";
-
-    private final List<Import> imports = new ArrayList<>();
-    private int marks;
-
-    private final class Import {
-        private final Shell own = new Shell();
-        private final FutureTask<Integer> exitCode;
-        private final Thread thread;
-
-        Import(String source, String... options) {
-            List<String> line = new ArrayList<>(
-                    List.of("import", source, "--follow", "--url", url(server), "--resp", resp(), "--wait", "2m"));
-            line.addAll(List.of(options));
-            exitCode = new FutureTask<>(() -> own.run(line.toArray(String[]::new)));
-            thread = Thread.ofPlatform().daemon().start(exitCode);
-            imports.add(this);
-        }
-
-        /** Waits until the import shows a lag. */
-        Import following() throws Exception {
-            for (long end = System.nanoTime() + 4 * TIMEOUT.toNanos();
-                    !own.err().contains("Following: "); ) {
-                assertThat(!exitCode.isDone() && System.nanoTime() < end)
-                        .as(own::err)
-                        .isTrue();
-                TimeUnit.MILLISECONDS.sleep(20);
-            }
-            return this;
-        }
-
-        String ends(int expected) throws Exception {
-            assertThat(exitCode.get(4, TimeUnit.MINUTES)).as(own::err).isEqualTo(expected);
-            return own.err();
-        }
-
-        String finish() throws Exception {
-            thread.interrupt();
-            return ends(ExitCode.OK);
-        }
-    }
-
-    @AfterEach
-    void endImports() {
-        imports.forEach(each -> each.thread.interrupt());
-    }
-
-    /** Waits until Varve has all that a Redis has now. */
-    private void catchUp(RedisAddress redis, String prefix) throws Exception {
-        String mark = "mark-" + ++marks;
-        call(redis, "SET mark " + mark);
-        await(varve(), "GET " + prefix + "mark", mark);
-    }
+class FollowTest extends FollowFixture {
 
     private void assertSame(RedisAddress redis, String... commands) throws Exception {
         try (RedisConnection old = connect(redis);
@@ -230,7 +175,7 @@ class FollowTest extends RedisFixture {
         assertThat(call(varve(), "GET n")).isEqualTo("3");
         assertThat(call(varve(), "LLEN list")).isEqualTo("1");
 
-        run(ExitCode.OK, "import", "redis://127.0.0.1:" + redis.port(), "--follow", "--finish", "--resp", resp());
+        run(ExitCode.OK, "import", "redis://127.0.0.1:" + redis.port(), "--follow", "--finish");
         assertThat(number(varve(), "TTL lease")).isBetween(1L, 9600L);
     }
 
@@ -245,6 +190,47 @@ class FollowTest extends RedisFixture {
         send(redis, "DEL huge");
         new Import(as("", redis), "--restart").following().finish();
         assertThat(call(varve(), "GET n")).isEqualTo("3");
+    }
+
+    @Test
+    void noOtherImportReplacesTheKeysOfAnUnfinishedMove() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        String source = as("", redis);
+        Import moving = new Import(source, "--prefix", "a b/").following();
+        send(redis, "INCR n", "SWAPDB 0 1");
+        moving.ends(ExitCode.FAILED);
+
+        String remedy = "varve import redis://HOST --finish --prefix 'a b/'";
+        run(ExitCode.FAILED, "import", source, "--mirror", "--yes");
+        assertThat(shell.err()).contains("An unfinished move writes the same keys", remedy);
+        assertThat(new Import(source, "--all-databases", "--mirror", "--yes").ends(ExitCode.FAILED))
+                .contains(remedy);
+        run(ExitCode.FAILED, "import", source, "--finish");
+        assertThat(shell.err()).contains("has no unfinished move", remedy);
+        assertThat(stored()).containsKey("a b/n");
+        run(ExitCode.OK, "import", source, "--prefix", "beside/");
+
+        run(ExitCode.OK, "import", source, "--finish", "--prefix", "a b/");
+        run(ExitCode.OK, "import", source, "--mirror", "--yes");
+        assertThat(stored()).isEmpty();
+    }
+
+    /** No ping comes that would show the loss first. */
+    @Test
+    void anImportThatHasLostItsPositionDeletesNothingAndReportsNoSuccess() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY, "repl-ping-replica-period 3600");
+        Import flushing = new Import(as("", redis)).following();
+        catchUp(redis, "");
+        run(ExitCode.OK, "del", "--prefix", "@redis-db/move/", "--yes");
+        send(redis, "FLUSHALL");
+        assertThat(flushing.ends(ExitCode.FAILED)).contains("has changed");
+        assertThat(stored()).containsOnlyKeys("mark");
+
+        Import ending = new Import(as("", redis), "--mirror", "--yes").following();
+        catchUp(redis, "");
+        run(ExitCode.OK, "del", "--prefix", "@redis-db/move/", "--yes");
+        ending.stop();
+        assertThat(ending.ends(ExitCode.FAILED)).contains("has changed").doesNotContain("The move is finished");
     }
 
     @Test
@@ -303,6 +289,68 @@ class FollowTest extends RedisFixture {
     }
 
     @Test
+    void aUserOfOnePrefixMirrorsAndFollowsOverTls() throws Exception {
+        X509Bundle bundle = new CertificateBuilder()
+                .subject("CN=both")
+                .addSanIpAddress("127.0.0.1")
+                .setIsCertificateAuthority(true)
+                .buildSelfSigned();
+        ServerOptions.Tls files = new ServerOptions.Tls(bundle.getCertificatePEM(), bundle.getPrivateKeyPEM());
+        Path pem = Files.writeString(
+                directory.resolve("both.pem"), bundle.getCertificatePEM() + bundle.getPrivateKeyPEM());
+        int port = FreePort.find();
+        RedisAddress redis = startRedis(
+                NO_DELAY,
+                "tls-port " + port,
+                "tls-auth-clients no",
+                "tls-cert-file " + pem,
+                "tls-key-file " + pem,
+                "user copier on >s3cret +psync +replconf +info +ping");
+        String source = "rediss://copier:s3cret@127.0.0.1:" + port;
+        send(redis, "SET n 1 EX 9000");
+        send(varve(), "MSET app:stale 1 app:n 7 foreign 1");
+
+        server.close();
+        server = VarveServer.start(options("target").tls(() -> files).build());
+        shell.environment.put("VARVE_URL", url(server).replace("http:", "https:"));
+        shell.environment.put(
+                "VARVE_TLS_CA",
+                Files.writeString(directory.resolve("ca.crt"), bundle.getCertificatePEM())
+                        .toString());
+        succeed("user add root --admin");
+        String admin = shell.out().strip();
+        shell.environment.put("VARVE_SECRET", admin);
+        succeed("user add app --write app:");
+        String app = shell.out().strip();
+
+        shell.environment.put("VARVE_SECRET", app);
+        assertThat(new Import(source, "--prefix", "app:", "--mirror", "--yes").ends(ExitCode.FAILED))
+                .contains("--write @redis-db/move/one/app%3A/");
+        shell.environment.put("VARVE_SECRET", admin);
+        succeed("user grant app --write @redis-db/move/one/app%3A/");
+        shell.environment.put("VARVE_SECRET", app);
+        assertThat(new Import(source, "--prefix", "app:", "--mirror").ends(ExitCode.FAILED))
+                .contains("has 2 keys where", "Add --yes");
+
+        // What cannot be completed deletes nothing.
+        loadLibrary(redis, LIBRARY);
+        assertThat(new Import(source, "--prefix", "app:", "--mirror", "--yes").ends(ExitCode.FAILED))
+                .contains("cannot load a library", "admin")
+                .doesNotContain("is not finished");
+        succeed("get app:stale");
+        call(redis, "FUNCTION FLUSH");
+
+        Import moving = new Import(source, "--prefix", "app:", "--mirror", "--yes").following();
+        send(redis, "INCR n", "RPUSH jobs a", "WAIT 1 0", "CLIENT KILL TYPE replica", "SELECT 1", "SET unread 1");
+        send(redis, "INCR n", "SETRANGE long 300000 x");
+        assertThat(moving.finish()).contains("Set 1 deadline.");
+        succeed("import " + as("", redis) + " --prefix app: --verify --tolerance 1m");
+        assertThat(shell.out()).contains("3 keys: no difference");
+        shell.environment.put("VARVE_SECRET", admin);
+        succeed("get foreign");
+    }
+
+    @Test
     void refusesWhatCannotWorkAndChangesNothing() throws Exception {
         RedisAddress redis = startRedis(NO_DELAY, "user reader on >s3cret ~* +@all -psync");
         send(redis, "SET a 1");
@@ -311,15 +359,7 @@ class FollowTest extends RedisFixture {
                 .doesNotContain("is not finished");
         assertThat(stored()).isEmpty();
 
-        run(ExitCode.USAGE, "import", as("", redis), "--follow");
-        assertThat(shell.err()).contains("--resp HOST:PORT");
-        run(ExitCode.USAGE, "import", as("", redis), "--follow", "--resp", resp(), "--match", "a*");
-        try (VarveServer other = serve("other")) {
-            String port =
-                    "127.0.0.1:" + Objects.requireNonNull(other.respAddress()).getPort();
-            run(ExitCode.USAGE, "import", as("", redis), "--follow", "--resp", port);
-            assertThat(shell.err()).contains("different servers");
-        }
+        run(ExitCode.USAGE, "import", as("", redis), "--follow", "--match", "a*");
 
         send(varve(), "SET stale 1");
         assertThat(new Import(as("", redis)).ends(ExitCode.FAILED)).contains("has 1 key where", "--mirror --yes");

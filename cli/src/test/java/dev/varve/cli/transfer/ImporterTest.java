@@ -10,7 +10,12 @@ import dev.varve.cli.Console;
 import dev.varve.cli.FakeServer;
 import dev.varve.cli.Progress;
 import dev.varve.client.CollectionPart;
+import dev.varve.client.RangeQuery;
+import dev.varve.client.RangeReader;
 import dev.varve.client.VarveClient;
+import dev.varve.server.ServerOptions;
+import dev.varve.server.VarveServer;
+import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.importer.Importer;
@@ -25,8 +30,11 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
@@ -98,7 +106,7 @@ class ImporterTest {
     }
 
     /** Two strings, and a list in two parts. */
-    private static final class PartsSource implements Source {
+    private static class PartsSource implements Source {
 
         final CompletableFuture<Void> read = new CompletableFuture<>();
         private int next;
@@ -166,6 +174,37 @@ class ImporterTest {
         }
         assertThat(batches).hasSize(2).allMatch(batch -> batch.split("\"put\"", -1).length == 2);
         assertThat(batches.getLast()).contains("\"7-1\"");
+    }
+
+    /** The items were read an hour ago, as if the server had been away since. */
+    @Test
+    void aDelayPostponesNoDeadlineOfASnapshot() throws Exception {
+        Instant earlier = Environment.system().wallClock().instant().minus(Duration.ofHours(1));
+        Duration ttl = Duration.ofHours(2);
+        List<List<byte[]>> items = List.of(List.of(new byte[1]));
+        Iterator<Item> all = List.of(
+                        Item.of(0, "string".getBytes(UTF_8), new byte[1], ttl, 1),
+                        Item.of(1, new CollectionPart("queue".getBytes(UTF_8), "list", 0, items, ttl), 1),
+                        Item.of(2, new CollectionPart("queue".getBytes(UTF_8), "list", 1, items, ttl), 1))
+                .iterator();
+        Source source = new PartsSource() {
+            @Override
+            public @Nullable Item next() {
+                return all.hasNext() ? all.next().readAt(earlier) : null;
+            }
+        };
+        try (VarveServer server = VarveServer.start(
+                        ServerOptions.builder(directory).http("127.0.0.1", 0).build());
+                VarveClient client = VarveClient.connect(RedisFixture.url(server))) {
+            Outage outage = new Outage(Duration.ofSeconds(30), Ticker.system(), _ -> {});
+            new Importer(client, Journal.none(Ticker.system()), outage, RedisFixture.SILENT, 1, false).run(source);
+            try (RangeReader keys = client.entriesWithTypes(RangeQuery.prefix(new byte[0]))) {
+                for (int i = 0; i < 2; i++) {
+                    assertThat(Objects.requireNonNull(keys.nextListed()).ttl())
+                            .isBetween(Duration.ofMinutes(30), Duration.ofMinutes(90));
+                }
+            }
+        }
     }
 
     private static void answer(HttpExchange exchange, int status, String json) throws IOException {

@@ -90,6 +90,8 @@ class MirrorTest extends RedisFixture {
         assertThat(shell.out()).contains("2 keys: no difference", "this user may read");
 
         loadLibrary(redis, LIBRARY);
+        run(ExitCode.OK, "import", url);
+        assertThat(shell.err()).contains("Not imported: 1 library", "admin");
         run(ExitCode.FAILED, "import", url, "--resp", resp());
         assertThat(shell.err()).contains("Imported 2 entries", "name=shop' cannot be loaded", "admin");
     }
@@ -105,8 +107,7 @@ class MirrorTest extends RedisFixture {
         }
 
         run(ExitCode.OK, "import", url);
-        assertThat(shell.err()).contains("Not imported: 1 library", "--resp");
-        run(ExitCode.OK, "import", url, "--resp", resp());
+        assertThat(shell.err()).contains("Loaded 1 library");
         assertThat(call(varve(), "FCALL seven 0")).isEqualTo("7");
         if (fieldsExpire) {
             assertExpiringFields("");

@@ -48,7 +48,7 @@ class RedisExportTest extends RedisFixture {
 
         run(ExitCode.OK, "export", as("default", redis));
 
-        assertThat(shell.err()).contains("Exported 70", "add --resp").doesNotContain("s3cret");
+        assertThat(shell.err()).contains("Exported 70").doesNotContain("s3cret", "unctions");
         assertSameReplies(redis, "HGETALL hash", "SMEMBERS set", "LRANGE list 0 -1", "ZRANGE zset 0 -1 WITHSCORES");
         assertSameReplies(redis, "DBSIZE", "MGET k1 k700 session", "TTL hash", "TTL k1");
         assertSameReplies(redis, "SELECT 3", "KEYS *", "SMEMBERS tags", "SELECT 12", "GET far");
@@ -118,7 +118,7 @@ class RedisExportTest extends RedisFixture {
         loadLibrary(varve(), LIBRARY);
         boolean isNew = has(redis, "HPEXPIREAT");
 
-        run(isNew ? ExitCode.OK : ExitCode.FAILED, "export", as("default", redis), "--resp", resp());
+        run(isNew ? ExitCode.OK : ExitCode.FAILED, "export", as("default", redis));
 
         assertSameReplies(redis, "HGETALL h");
         if (isNew) {
@@ -133,7 +133,7 @@ class RedisExportTest extends RedisFixture {
             assertThat(shell.err()).contains("too old for functions", "'shop'");
         }
         run(ExitCode.FAILED, "export", as("default", redis), "--resp", "127.0.0.1:" + redis.port());
-        assertThat(shell.err()).contains("must name the Redis port of Varve");
+        assertThat(shell.err()).contains("a Redis answers there", "--resp must name");
         run(ExitCode.USAGE, "export", as("default", redis), "--resp", "6380");
         run(ExitCode.USAGE, "export", "-", "--resp", resp());
     }
@@ -192,10 +192,12 @@ class RedisExportTest extends RedisFixture {
         run(ExitCode.FAILED, "export", url + "/1");
         assertThat(shell.err()).contains("not in database 0", "'@redis-db/3/jobs'");
 
+        loadLibrary(varve(), LIBRARY);
         becomeUserOf("@redis-db/3/");
         run(ExitCode.FAILED, "export", url + "/2");
         assertThat(shell.err()).contains("with --prefix");
         run(ExitCode.OK, "export", url, "--prefix", "@redis-db/3/");
+        assertThat(shell.err()).contains("Functions were not exported", "admin");
         run(ExitCode.OK, "export", url + "/5", "--prefix", "@redis-db/3/", "--strip-prefix");
         assertThat(call(redis, "INFO keyspace").lines().skip(1).map(line -> line.replaceFirst(",.*", "")))
                 .containsExactly("db1:keys=1", "db3:keys=1", "db5:keys=1");

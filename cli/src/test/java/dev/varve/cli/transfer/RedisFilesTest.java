@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.cli.ExitCode;
 import dev.varve.transfer.redis.RedisAddress;
 import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -34,7 +36,7 @@ class RedisFilesTest extends RedisFixture {
     }
 
     private void importLog(int exitCode, byte[] log) throws Exception {
-        run(exitCode, "import", Files.write(directory.resolve("log"), log).toString(), "--resp", resp());
+        run(exitCode, "import", Files.write(directory.resolve("log"), log).toString());
     }
 
     @Test
@@ -66,6 +68,23 @@ class RedisFilesTest extends RedisFixture {
         assertThat(stored()).containsKey("@redis-db/3/p/city");
     }
 
+    /** The server deletes the overdue fields of the first parts while the later ones arrive. */
+    @Test
+    void aLargeHashMayHaveOverdueFields() throws Exception {
+        int fields = 40_000;
+        ByteBuffer file = ByteBuffer.allocate(20 * fields);
+        file.put("VALKEY080".getBytes(ISO_8859_1)).put(new byte[] {22, 1, 'h', (byte) 0x80});
+        file.putInt(fields).order(ByteOrder.LITTLE_ENDIAN);
+        for (int i = 0; i < fields; i++) {
+            file.put((byte) 0xc2).putInt(i).put((byte) 0).putLong(i < fields / 2 || i % 2 == 0 ? 1000 : -1);
+        }
+        file.put((byte) 0xff).putLong(0);
+        Path dump = Files.write(directory.resolve("dump.rdb"), Arrays.copyOf(file.array(), file.position()));
+
+        run(ExitCode.OK, "import", dump.toString());
+        assertThat(call(varve(), "HLEN h")).isEqualTo("" + fields / 4);
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"yes", "no"})
     void aLogHasABaseAndLaterCommands(String beginsWithSnapshot) throws Exception {
@@ -78,17 +97,19 @@ class RedisFilesTest extends RedisFixture {
         Path log = home(redis).resolve("appendonlydir");
         log = Files.exists(log) ? log : home(redis).resolve("appendonly.aof");
 
-        run(ExitCode.USAGE, "import", log.toString());
-        assertThat(shell.err()).contains("--resp HOST:PORT");
-        run(ExitCode.OK, "import", log.toString(), "--resp", resp());
+        run(ExitCode.OK, "import", log.toString());
         assertThat(stored()).containsOnlyKeys("n");
         assertThat(call(varve(), "GET n")).isEqualTo("6");
         assertThat(Long.parseLong(call(varve(), "TTL n"))).isBetween(1L, 9600L);
         assertThat(call(varve(), "LLEN @redis-db/3/list")).isEqualTo("2");
         assertThat(call(varve(), "XACK s g 1-1")).isEqualTo("1");
 
-        run(ExitCode.FAILED, "import", log.toString(), "--resp", resp());
+        run(ExitCode.FAILED, "import", log.toString());
         assertThat(shell.err()).contains("The target has 3 keys");
+        send(varve(), "SET stale 1");
+        run(ExitCode.OK, "import", log.toString(), "--mirror", "--yes");
+        assertThat(stored()).containsOnlyKeys("n");
+        assertThat(call(varve(), "LLEN @redis-db/3/list")).isEqualTo("2");
     }
 
     @Test
@@ -98,7 +119,7 @@ class RedisFilesTest extends RedisFixture {
             out.write("#TS:1\r\n".getBytes(ISO_8859_1));
             out.write(log("SET kept 1 PXAT 1000", "INCR kept", "PERSIST kept", "SET ended 1 PXAT 1000", "INCR ended"));
         }
-        run(ExitCode.OK, "import", file.toString(), "--resp", resp());
+        run(ExitCode.OK, "import", file.toString());
         assertThat(stored()).containsOnlyKeys("kept");
         assertThat(call(varve(), "GET kept")).isEqualTo("2");
     }
@@ -118,7 +139,7 @@ class RedisFilesTest extends RedisFixture {
 
         Path files = Files.createDirectory(directory.resolve("appendonlydir"));
         Files.writeString(files.resolve("appendonly.aof.manifest"), "file lost.aof seq 1 type i\n");
-        run(ExitCode.FAILED, "import", files.toString(), "--resp", resp());
+        run(ExitCode.FAILED, "import", files.toString());
         assertThat(shell.err()).contains("lost.aof, which is missing");
         assertThat(stored()).isEmpty();
     }
@@ -126,10 +147,10 @@ class RedisFilesTest extends RedisFixture {
     @Test
     void aLogContinuesAtTheCommandThatHasFailed() throws Exception {
         Path file = Files.write(directory.resolve("log.aof"), log("INCR n", "SET text x", "INCR text", "INCR n"));
-        run(ExitCode.FAILED, "import", file.toString(), "--resp", resp());
+        run(ExitCode.FAILED, "import", file.toString());
         assertThat(shell.err()).contains("cannot apply INCR of 'text'", "The same command continues there");
         send(varve(), "SET text 7");
-        run(ExitCode.OK, "import", file.toString(), "--resp", resp());
+        run(ExitCode.OK, "import", file.toString());
         assertThat(call(varve(), "GET n")).isEqualTo("2");
         assertThat(call(varve(), "GET text")).isEqualTo("8");
     }

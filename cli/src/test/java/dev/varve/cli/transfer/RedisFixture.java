@@ -74,10 +74,13 @@ abstract class RedisFixture {
     }
 
     VarveServer serve(String name) {
-        return VarveServer.start(ServerOptions.builder(directory.resolve(name))
+        return VarveServer.start(options(name).build());
+    }
+
+    ServerOptions.Builder options(String name) {
+        return ServerOptions.builder(directory.resolve(name))
                 .http("127.0.0.1", 0)
-                .resp(new ClusterSettings.Address("127.0.0.1", 0))
-                .build());
+                .resp(new ClusterSettings.Address("127.0.0.1", 0));
     }
 
     @AfterEach

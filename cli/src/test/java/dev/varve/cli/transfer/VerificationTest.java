@@ -87,13 +87,15 @@ class VerificationTest extends RedisFixture {
     void functionsAndKeysThatCannotBeReadCount() throws Exception {
         RedisAddress redis = startRedis("user app on >s3cret ~app:* +@all");
         loadLibrary(redis, LIBRARY);
-        verify(ExitCode.OK, redis);
-        assertThat(shell.out()).contains("functions were not compared", "--resp");
-        verify(ExitCode.FAILED, redis, "--resp", resp());
+        verify(ExitCode.FAILED, redis);
         assertThat(shell.out()).contains("Only Redis has the library shop");
         loadLibrary(varve(), LIBRARY.replace('7', '8'));
-        verify(ExitCode.FAILED, redis, "--resp", resp());
+        verify(ExitCode.FAILED, redis);
         assertThat(shell.out()).contains("has other code");
+        call(redis, "FUNCTION FLUSH");
+        verify(ExitCode.FAILED, redis);
+        assertThat(shell.out()).contains("Only Varve has the library shop");
+        verify(ExitCode.OK, redis, "--prefix", "part/");
 
         call(redis, "SET other 1");
         run(ExitCode.FAILED, "import", as("app", redis), "--verify");

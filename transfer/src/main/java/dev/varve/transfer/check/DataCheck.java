@@ -250,7 +250,7 @@ public final class DataCheck {
                     NOTE,
                     "Redis has " + Wording.count(libraries.size(), "library", "libraries") + " of functions. In Varve,"
                             + " the variables of a library keep nothing between calls.",
-                    "Keep such state in keys. Import with --resp to copy the libraries.");
+                    "Keep such state in keys.");
         }
         libraries.forEach((name, code) -> {
             if (!new String(code, ISO_8859_1).regionMatches(true, 0, "#!lua", 0, "#!lua".length())) {

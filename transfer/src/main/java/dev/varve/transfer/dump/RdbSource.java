@@ -134,6 +134,15 @@ public final class RdbSource implements Source {
         }
     }
 
+    /**
+     * Reads up to the first key.
+     *
+     * @throws TransferException if the snapshot has a flaw before that, or a newer format
+     */
+    public void readBeginning() {
+        snapshot.awaitPiece();
+    }
+
     @Override
     public @Nullable Item next() throws IOException {
         for (Snapshot.Piece piece = snapshot.next(); piece != null; piece = snapshot.next()) {
@@ -141,7 +150,7 @@ public final class RdbSource implements Source {
             if (item != null) {
                 ordinal++;
                 offset = piece.offset();
-                return item;
+                return item.ttl() == null ? item : item.readAt(clock.instant());
             }
         }
         if (ownsInput) {
@@ -200,7 +209,7 @@ public final class RdbSource implements Source {
         return List.of(item.get(0), item.get(1), Numbers.text(placement.deadline(millis)));
     }
 
-    /** The code of the libraries of functions, by their names. Known behind the last item. */
+    /** The code of the libraries of functions, by their names. Complete behind the last item. */
     @Override
     public SortedMap<String, byte[]> libraries() {
         SortedMap<String, byte[]> libraries = new TreeMap<>();

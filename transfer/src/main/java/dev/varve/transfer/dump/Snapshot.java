@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -58,6 +59,12 @@ final class Snapshot implements AutoCloseable {
     /** Returns null behind the last piece, if the checksum is right. */
     @Nullable
     Piece next() {
+        awaitPiece();
+        return hasEnded ? null : pieces.get(index++);
+    }
+
+    /** Returns when the next piece or the end is read. Throws the failure that comes in its place. */
+    void awaitPiece() {
         while (index == pieces.size() && !hasEnded) {
             Batch batch = take();
             pieces = batch.pieces;
@@ -69,7 +76,6 @@ final class Snapshot implements AutoCloseable {
                 throw failure;
             }
         }
-        return hasEnded ? null : pieces.get(index++);
     }
 
     private Batch take() {
@@ -81,7 +87,7 @@ final class Snapshot implements AutoCloseable {
         }
     }
 
-    /** The code of the libraries of functions. Known behind the last piece. */
+    /** The code of the libraries of functions that are read so far. */
     List<byte[]> libraries() {
         return decoder.libraries;
     }
@@ -100,7 +106,7 @@ final class Snapshot implements AutoCloseable {
         private final CountedInput in;
         private final BiPredicate<Integer, byte[]> isWanted;
         private final BlockingQueue<Batch> batches;
-        private final List<byte[]> libraries = new ArrayList<>();
+        private final List<byte[]> libraries = new CopyOnWriteArrayList<>();
         private int selectedDatabase;
 
         private List<Piece> batch = new ArrayList<>();

@@ -75,13 +75,13 @@ public final class AofImport {
     }
 
     private void copy(Replay replay, AofFiles.Part first) throws IOException {
-        replay.beginCopy();
-        try (CountedInput in = DumpFile.open(first.file(), _ -> {})) {
-            if (first.snapshotBytes() > 0) {
-                RdbSource.Extent extent = new RdbSource.Extent(first.snapshotBytes(), false);
-                try (RdbSource snapshot = RdbSource.before(first.file().toString(), in, move.scope(), extent)) {
-                    keys = replay.copy(snapshot);
-                }
+        if (first.snapshotBytes() == 0) {
+            replay.beginCopy();
+        } else {
+            RdbSource.Extent extent = new RdbSource.Extent(first.snapshotBytes(), false);
+            try (CountedInput in = DumpFile.open(first.file(), _ -> {});
+                    RdbSource snapshot = RdbSource.before(first.file().toString(), in, move.scope(), extent)) {
+                keys = replay.copy(snapshot);
             }
         }
         replay.endCopy(HISTORY, first.snapshotBytes());

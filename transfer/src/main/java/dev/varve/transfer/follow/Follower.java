@@ -122,7 +122,7 @@ final class Follower implements AutoCloseable {
             }
             copying.lock();
             copy(replay, link, info);
-        } else if (position.steps() > 0 && !link.history().equals(position.history())) {
+        } else if (position.isAhead() && !link.history().equals(position.history())) {
             replay.beginCopy();
             throw new IOException("it has a new master, which may lack the last commands that were applied");
         } else {
@@ -142,7 +142,6 @@ final class Follower implements AutoCloseable {
                 link.beginSnapshot(),
                 move.scope(),
                 new RdbSource.Extent(expected, true))) {
-            replay.beginCopy();
             keys = replay.copy(snapshot);
         } catch (TransferException e) {
             if (e.getCause() instanceof IOException broken) {

@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.varve.client.Entry;
 import dev.varve.client.RangeQuery;
+import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
 import dev.varve.storage.io.Ticker;
-import dev.varve.transfer.InvalidOptionException;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
@@ -17,7 +17,6 @@ import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.redis.RedisKey;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -28,12 +27,15 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A move as its target knows it. From the first copied key to the last step, the target has one key with a
- * {@link Position} for each master: {@code @redis-db/move/SCOPE/SLOTS}, where both names are digests. Thread-safe.
+ * {@link Position} for each master: {@code @redis-db/move/one/PREFIX/SLOTS}, or {@code all} in place of {@code one}
+ * for all databases. The prefix is percent-encoded, and the slots are a digest. Thread-safe.
  */
 public final class Move {
 
     /** No database of Redis clients lists these keys. */
     public static final String STATE_PREFIX = RedisKey.STATE;
+
+    private static final int FORBIDDEN = 403;
 
     /**
      * What the user has asked for.
@@ -58,6 +60,9 @@ public final class Move {
     private Map<String, Position> resumed = Map.of();
     private boolean wasEmpty;
 
+    /** The positions that the last step requires. */
+    private final Map<String, Position> reached = new HashMap<>();
+
     // The state changes only with the first copy, so a source that refuses PSYNC leaves no trace.
     private final Set<String> uncopied = new HashSet<>();
     private final Set<String> obsolete = new HashSet<>();
@@ -70,7 +75,7 @@ public final class Move {
         this.options = options;
         this.ticker = ticker;
         this.display = display;
-        this.statePrefix = STATE_PREFIX + Wording.digest(scope.identity()) + "/";
+        this.statePrefix = STATE_PREFIX + scope.identity();
     }
 
     Scope scope() {
@@ -108,15 +113,16 @@ public final class Move {
      * @throws TransferException if the scope has keys that may not be deleted
      */
     synchronized boolean begin(String source, List<Slots> masters) {
-        requireSameServer();
         origin = source;
         Map<String, Position> stored = positions();
+        others().requireNoneIn(scope.ranges());
         boolean isOwn = !stored.isEmpty()
                 && stored.values().stream().allMatch(at -> at.origin().equals(source));
         boolean isFinishing =
                 stored.values().stream().anyMatch(at -> at.history().equals(Position.FINISHING));
         isUnfinished = isOwn;
         if (isOwn && isFinishing && !options.restarts) {
+            reached.putAll(stored);
             return false;
         }
         if (!isOwn || isFinishing) { // Programs may use these keys.
@@ -137,20 +143,6 @@ public final class Move {
         return true;
     }
 
-    /** Commands would do harm in any other server, above all in the source. */
-    private void requireSameServer() {
-        byte[] key = bytes(STATE_PREFIX + "probe-" + ticker.nanos());
-        try (Port port = target.port()) {
-            target.write(new WriteBatch().put(key, key, Duration.ofHours(1)));
-            Object found = port.call("read the state of a move", Rewriter.of("GET", key));
-            target.write(new WriteBatch().delete(key));
-            if (!(found instanceof byte[] value && Arrays.equals(value, key))) {
-                throw new InvalidOptionException("--resp and --url lead to different servers. Give --resp the address"
-                        + " of 'varve server --resp', and not that of the old Redis.");
-            }
-        }
-    }
-
     private void requireReplaceable() {
         long keys = scope.ranges().stream().mapToLong(target::count).sum();
         wasEmpty = keys == 0;
@@ -164,11 +156,34 @@ public final class Move {
 
     private Map<String, Position> positions() {
         Map<String, Position> positions = new HashMap<>();
-        target.scan(RangeQuery.prefix(bytes(statePrefix)), listed -> {
+        onState(() -> target.scan(RangeQuery.prefix(bytes(statePrefix)), listed -> {
             String text = listed instanceof Entry entry ? new String(entry.value(), ISO_8859_1) : "";
             positions.put(new String(listed.key(), ISO_8859_1), Position.parse(text));
-        });
+        }));
         return positions;
+    }
+
+    private void onState(Runnable request) {
+        try {
+            request.run();
+        } catch (RefusedException e) {
+            if (e.status() != FORBIDDEN) {
+                throw e;
+            }
+            throw new TransferException(
+                    "The move keeps its position below " + statePrefix + ", which this user may not write. Allow that"
+                            + " with 'varve user grant NAME --write " + statePrefix + "'.",
+                    e);
+        }
+    }
+
+    private UnfinishedMoves others() {
+        return UnfinishedMoves.of(target.client(), target.outage()).without(scope);
+    }
+
+    static TransferException positionHasChanged() {
+        return new TransferException("The position of the move, below " + STATE_PREFIX + ", has changed. Another import"
+                + " writes the same keys, or the target was flushed or restored. Run one import.");
     }
 
     String stateKey(Slots slots) {
@@ -194,28 +209,58 @@ public final class Move {
         uncopied.add(stateKey(slots));
         uncopied.forEach(key -> batch.put(bytes(key), bytes(copying.text())));
         obsolete.forEach(key -> batch.delete(bytes(key)));
-        target.write(batch);
+        positions().forEach((key, at) -> {
+            if (uncopied.contains(key) || obsolete.contains(key)) {
+                deleteTicket(at, batch);
+            }
+        });
+        onState(() -> target.write(batch));
         uncopied.clear();
         obsolete.clear();
         isUnfinished = true;
         return copying;
     }
 
-    /** Deletes the keys that the target has for some slots of some databases. */
-    void delete(List<Integer> databases, Slots slots) {
+    private static void deleteTicket(Position at, WriteBatch batch) {
+        Ticket ticket = at.ticket();
+        if (ticket != null) {
+            batch.delete(ticket.key());
+        }
+    }
+
+    /**
+     * Deletes the keys that the target has for some slots of some databases. Each write requires the position, so
+     * neither a late request nor a second import can delete what later commands have written.
+     */
+    void delete(List<Integer> databases, Slots slots, Position at) {
+        Map<String, Position> required = Map.of(stateKey(slots), at);
         Predicate<byte[]> names = slots.names();
-        WriteBatch ranges = new WriteBatch();
+        WriteBatch ranges = requiring(required);
         for (int database : databases) {
             for (RangeQuery range : scope.ranges(database)) {
                 if (slots.equals(Slots.ALL)) {
                     ranges.deleteRange(range.start(), range.end());
-                } else {
-                    target.delete(range, key -> names.test(scope.name(database, key)));
+                    continue;
                 }
+                target.select(range, key -> names.test(scope.name(database, key)) && !Ticket.isKey(key), keys -> {
+                    WriteBatch batch = requiring(required);
+                    keys.forEach(batch::delete);
+                    require(target.writeIf(batch));
+                });
             }
         }
-        if (slots.equals(Slots.ALL)) {
-            target.write(ranges);
+        require(!slots.equals(Slots.ALL) || target.writeIf(ranges));
+    }
+
+    private static WriteBatch requiring(Map<String, Position> positions) {
+        WriteBatch batch = new WriteBatch();
+        positions.forEach((key, at) -> batch.ifValue(bytes(key), bytes(at.text())));
+        return batch;
+    }
+
+    private static void require(boolean hasItsPosition) {
+        if (!hasItsPosition) {
+            throw positionHasChanged();
         }
     }
 
@@ -237,34 +282,48 @@ public final class Move {
 
     // ---- The end ----
 
+    /** Notes where the commands of a master have ended. */
+    synchronized void reached(Slots slots, Position at) {
+        reached.put(stateKey(slots), at);
+    }
+
     /** Takes the last step of a move whose source is gone. Returns false if its copy was incomplete. */
     public boolean finishAsItIs() {
-        requireSameServer();
         Map<String, Position> stored = positions();
         if (stored.isEmpty()) {
+            List<String> others = others().commands();
             throw new TransferException("The target has no unfinished move with this --prefix and --all-databases."
-                    + " Give the options with which the move began.");
+                    + (others.isEmpty() ? "" : " It has another one: run " + String.join(" or ", others) + "."));
         }
-        finish();
+        finish(stored);
         return stored.values().stream().noneMatch(at -> at.history().equals(Position.COPYING));
     }
 
+    /** Takes the last step, if the target still has the positions that were {@link #reached}. */
+    synchronized void finish() {
+        finish(reached);
+    }
+
     /** Sets the deadlines, and deletes the state. */
-    void finish() {
-        Map<String, Position> stored = positions();
+    private void finish(Map<String, Position> stored) {
         boolean datesFields = stored.values().stream().anyMatch(Position::datesFields);
-        WriteBatch marks = new WriteBatch();
-        stored.forEach((key, at) -> marks.put(
-                bytes(key), bytes(new Position(at.origin(), Position.FINISHING, 0, 0, datesFields, 0).text())));
-        if (!stored.isEmpty()) {
-            target.write(marks);
-        }
+        Map<String, Position> marks = new HashMap<>();
+        WriteBatch marking = requiring(stored);
+        stored.forEach((key, at) -> {
+            Position mark = new Position(at.origin(), Position.FINISHING, 0, 0, datesFields, 0);
+            marks.put(key, mark);
+            marking.put(bytes(key), bytes(mark.text()));
+            deleteTicket(at, marking);
+        });
+        require(target.writeIf(marking) || positions().equals(marks));
         long deadlines;
         try (Port port = target.port();
                 Display.Task task = display.begin("deadlines", -1, true)) {
             deadlines = new LastStep(target, port, task).run(scope.ranges(), datesFields);
         }
-        target.write(new WriteBatch().deletePrefix(bytes(statePrefix)));
+        WriteBatch ending = requiring(marks);
+        marks.keySet().forEach(key -> ending.delete(bytes(key)));
+        require(target.writeIf(ending) || positions().isEmpty());
         isUnfinished = false;
         display.say("Set " + Wording.count(deadlines, "deadline") + ". The move is finished.");
     }

@@ -16,8 +16,12 @@ public final class Port implements AutoCloseable {
     /** The errors of a node without a leader, of a write with an unknown outcome, and of a full disk. */
     private static final Pattern PASSING = Pattern.compile("(LOADING|UNKNOWN|OOM) ");
 
-    /** Connects to a node of the target. */
     public interface Opener {
+        /**
+         * Connects to a node of the target.
+         *
+         * @throws IOException with whole sentences, if another attempt may succeed
+         */
         RedisConnection open() throws IOException;
     }
 
@@ -51,7 +55,9 @@ public final class Port implements AutoCloseable {
                 }
                 trouble = "Varve answers: " + sentence(refusal.message());
             } catch (IOException e) {
-                trouble = "The port of --resp does not answer: " + RedisSource.describe(e) + ".";
+                trouble = connection == null
+                        ? String.valueOf(e.getMessage())
+                        : "Varve's Redis port does not answer: " + RedisSource.describe(e) + ".";
             }
             close();
             if (!outage.pause(trouble)) {

@@ -1,8 +1,11 @@
 package dev.varve.transfer.follow;
 
 import dev.varve.transfer.TransferException;
+import java.util.HexFormat;
+import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * How far the commands of one master or file are applied. The target stores it as one line of text.
@@ -13,8 +16,10 @@ import java.util.regex.Pattern;
  * @param database the database that is selected there
  * @param datesFields whether a field of a hash may have a deadline
  * @param steps so many {@link Step}s behind the offset are applied, too. Usually 0
+ * @param ticketKey in hexadecimal digits, if a {@link Ticket} tells whether the next step is applied. Usually empty
  */
-record Position(String origin, String history, long offset, int database, boolean datesFields, long steps) {
+record Position(
+        String origin, String history, long offset, int database, boolean datesFields, long steps, String ticketKey) {
 
     /** The snapshot is incomplete. The offset only tells two attempts apart. */
     static final String COPYING = "copying";
@@ -23,7 +28,11 @@ record Position(String origin, String history, long offset, int database, boolea
     static final String FINISHING = "finishing";
 
     private static final Pattern TEXT =
-            Pattern.compile("1 (\\S+) (\\S+) (-?[0-9]{1,19}) ([0-9]{1,9}) (true|false) ([0-9]{1,18})");
+            Pattern.compile("1 (\\S+) (\\S+) (-?[0-9]{1,19}) ([0-9]{1,9}) (true|false) ([0-9]{1,18})(?: ([0-9a-f]+))?");
+
+    Position(String origin, String history, long offset, int database, boolean datesFields, long steps) {
+        this(origin, history, offset, database, datesFields, steps, "");
+    }
 
     static Position parse(String text) {
         Matcher words = TEXT.matcher(text);
@@ -37,7 +46,8 @@ record Position(String origin, String history, long offset, int database, boolea
                 Long.parseLong(words.group(3)),
                 Integer.parseInt(words.group(4)),
                 Boolean.parseBoolean(words.group(5)),
-                Long.parseLong(words.group(6)));
+                Long.parseLong(words.group(6)),
+                Objects.requireNonNullElse(words.group(7), ""));
     }
 
     /** Returns whether commands can follow. */
@@ -45,17 +55,32 @@ record Position(String origin, String history, long offset, int database, boolea
         return !history.equals(COPYING) && !history.equals(FINISHING);
     }
 
-    /** Returns this position with more steps. */
+    /** Returns whether the target may have a part of what follows the offset. */
+    boolean isAhead() {
+        return steps > 0 || ticket() != null;
+    }
+
+    @Nullable
+    Ticket ticket() {
+        return ticketKey.isEmpty() ? null : new Ticket(HexFormat.of().parseHex(ticketKey));
+    }
+
+    Position with(Ticket ticket) {
+        String key = HexFormat.of().formatHex(ticket.key());
+        return new Position(origin, history, offset, database, datesFields, steps, key);
+    }
+
+    /** Returns this position with more steps, and without a ticket. */
     Position plus(long moreSteps, boolean nowDatesFields) {
         return new Position(origin, history, offset, database, nowDatesFields, steps + moreSteps);
     }
 
-    /** The text without its last number, the steps. */
+    /** The text up to the number of the steps. */
     String stem() {
         return "1 " + origin + " " + history + " " + offset + " " + database + " " + datesFields + " ";
     }
 
     String text() {
-        return stem() + steps;
+        return stem() + steps + (ticketKey.isEmpty() ? "" : " " + ticketKey);
     }
 }

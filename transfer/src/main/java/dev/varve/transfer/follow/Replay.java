@@ -10,6 +10,7 @@ import dev.varve.transfer.redis.RedisConnection.Refusal;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -32,12 +33,14 @@ final class Replay implements AutoCloseable {
     private static final int TRANSACTION_GROWTH = 4;
 
     /**
-     * The first key has the position. The arguments are the expected position, the next one, the stem and steps of the
+     * The last key has the position: as the first one, it would make its shard the home of every batch.
+     * The arguments are the expected position, the next one, the stem and steps of the
      * expected one, and each step as its length and its words. The reply is 0 for success, -1 for another position, or
      * the index and the error of the step that has failed.
      */
     private static final String SCRIPT = """
-            local at = redis.call('GET', KEYS[1])
+            local state = KEYS[#KEYS]
+            local at = redis.call('GET', state)
             if at == ARGV[2] then return 0 end
             if at ~= ARGV[1] then return -1 end
             local words, pcall, unpack, type = ARGV, redis.pcall, unpack, type
@@ -46,12 +49,12 @@ final class Replay implements AutoCloseable {
               local to = i + words[i]
               local reply = pcall(unpack(words, i + 1, to))
               if type(reply) == 'table' and reply.err then
-                redis.call('SET', KEYS[1], words[3] .. string.format('%d', words[4] + done))
+                redis.call('SET', state, words[3] .. string.format('%d', words[4] + done))
                 return {done, reply.err}
               end
               i, done = to + 1, done + 1
             end
-            redis.call('SET', KEYS[1], words[2])
+            redis.call('SET', state, words[2])
             return 0
             """;
 
@@ -107,22 +110,35 @@ final class Replay implements AutoCloseable {
     void beginCopy() {
         stored = move.reset(slots);
         if (hasKeys) {
-            move.delete(scope.databases(), slots);
+            delete(scope.databases());
         }
         hasKeys = true;
         database = 0;
         datesFields = false;
     }
 
-    /** Stores a snapshot, and returns the number of its keys. */
+    /** Begins a copy, stores a snapshot, and returns the number of its keys. */
     long copy(RdbSource snapshot) throws IOException {
+        // An unknown format or a missing right shows before any key is deleted. Redis writes its libraries first.
+        snapshot.readBeginning();
+        int libraries = loadLibraries(snapshot);
+        beginCopy();
         long keys = move.copy(snapshot);
-        for (byte[] code : snapshot.libraries().values()) {
-            var _ = port.call("load a library of functions", Rewriter.of("FUNCTION", "LOAD", "REPLACE", code));
+        if (snapshot.libraries().size() > libraries) {
+            loadLibraries(snapshot);
         }
         database = snapshot.selectedDatabase();
         datesFields = snapshot.datesFields();
         return keys;
+    }
+
+    /** Loads the libraries that are known so far, and returns their number. */
+    private int loadLibraries(RdbSource snapshot) {
+        Collection<byte[]> libraries = snapshot.libraries().values();
+        for (byte[] code : libraries) {
+            var _ = port.call("load a library of functions", Rewriter.of("FUNCTION", "LOAD", "REPLACE", code));
+        }
+        return libraries.size();
     }
 
     /** Stores the position of the snapshot. */
@@ -173,7 +189,7 @@ final class Replay implements AutoCloseable {
             case "MULTI", "EXEC" -> isInTransaction = name.equals("MULTI");
             case "SELECT" -> database = number(command, 1);
             case "FLUSHALL", "FLUSHDB", "SWAPDB", "FUNCTION" -> {
-                // A script cannot do these. They can be repeated, as long as no later command is applied.
+                // A script cannot do these. They can be repeated while the position stays.
                 flush();
                 applyAlone(name, command);
                 offset = endOffset;
@@ -226,7 +242,8 @@ final class Replay implements AutoCloseable {
     /** @param steps those of the command behind the offset that are accepted, too */
     private void flush(int steps) {
         Position next = new Position(stored().origin(), history, offset, database, datesFields, steps);
-        if (skippedSteps == 0 && !next.equals(stored)) {
+        boolean awaitsStep = skippedSteps > 0 || (batch.isEmpty() && stored().ticket() != null);
+        if (!awaitsStep && !next.equals(stored)) {
             apply(batch, next);
             batch.clear();
             batchBytes = 0;
@@ -234,36 +251,77 @@ final class Replay implements AutoCloseable {
     }
 
     private void apply(List<Step> steps, Position next) {
-        Object reply = port.ask(script(steps, next));
-        if (reply instanceof Refusal refusal) { // Nothing was written. The batch may exceed a limit.
-            if (steps.size() <= 1) {
-                throw Port.refused(
-                        steps.isEmpty()
-                                ? "store the position"
-                                : "apply " + steps.getFirst().describe(),
-                        refusal.message());
-            }
+        Ticket ticket = stored().ticket();
+        if (ticket != null) {
+            use(ticket, steps.getFirst());
+            apply(steps.subList(1, steps.size()), next);
+            return;
+        }
+        Refusal refusal = attempt(steps, next);
+        if (refusal == null) {
+            return;
+        } else if (steps.isEmpty()) {
+            throw Port.refused("store the position", refusal.message());
+        } else if (steps.size() > 1) { // The batch may exceed a limit.
             int half = steps.size() / 2;
             apply(steps.subList(0, half), stored().plus(half, datesFields));
             apply(steps.subList(half, steps.size()), next);
+        } else if (Ticket.mayHelp(refusal) && create(Ticket.of(steps.getFirst()))) {
+            apply(steps, next);
+        } else {
+            throw refused(steps.getFirst(), refusal.message());
+        }
+    }
+
+    /** Returns null if the steps are applied, and a refusal if nothing was written. */
+    private @Nullable Refusal attempt(List<Step> steps, Position next) {
+        Object reply = port.ask(script(steps, next));
+        if (reply instanceof Refusal refusal) {
+            return refusal;
         } else if (reply instanceof List<?> failure
                 && failure.getFirst() instanceof Long done
                 && failure.getLast() instanceof byte[] error) {
             stored = stored().plus(done, datesFields);
-            throw Port.refused("apply " + steps.get(done.intValue()).describe(), new String(error, UTF_8));
-        } else if (reply instanceof Long result && result == 0) {
-            stored = next;
-        } else {
-            throw new TransferException("The position of the move, below " + Move.STATE_PREFIX + ", has changed."
-                    + " Another import writes the same keys, or the target was flushed or restored. Run one import.");
+            throw refused(steps.get(done.intValue()), new String(error, UTF_8));
+        }
+        requireSuccess(reply);
+        stored = next;
+        return null;
+    }
+
+    private boolean create(Ticket ticket) {
+        Position naming = stored().plus(0, datesFields).with(ticket);
+        return attempt(List.of(ticket.creation(naming)), naming) == null;
+    }
+
+    private void use(Ticket ticket, Step step) {
+        Object reply = port.ask(ticket.use(stored(), step));
+        if (reply instanceof Refusal refusal) {
+            throw refused(step, refusal.message());
+        }
+        requireSuccess(reply);
+        Refusal refusal = attempt(List.of(ticket.deletion()), stored().plus(1, datesFields));
+        if (refusal != null) {
+            throw Port.refused("store the position", refusal.message());
         }
     }
 
+    private static void requireSuccess(@Nullable Object reply) {
+        if (!(reply instanceof Long result && result == 0)) {
+            throw Move.positionHasChanged();
+        }
+    }
+
+    private static TransferException refused(Step step, String error) {
+        return Port.refused("apply " + step.describe(), error);
+    }
+
     private List<byte[]> script(List<Step> steps, Position next) {
-        Map<ByteBuffer, byte[]> keys = new LinkedHashMap<>(Map.of(ByteBuffer.wrap(stateKey), stateKey));
+        Map<ByteBuffer, byte[]> keys = new LinkedHashMap<>();
         for (Step step : steps) {
             step.keys().forEach(key -> keys.put(ByteBuffer.wrap(key), key));
         }
+        keys.put(ByteBuffer.wrap(stateKey), stateKey);
         Position at = stored();
         List<byte[]> command = Rewriter.of("EVAL", SCRIPT, keys.size());
         command.addAll(keys.values());
@@ -280,10 +338,10 @@ final class Replay implements AutoCloseable {
 
     private void applyAlone(String name, byte[][] command) {
         switch (name) {
-            case "FLUSHALL" -> move.delete(scope.databases(), slots);
+            case "FLUSHALL" -> delete(scope.databases());
             case "FLUSHDB" -> {
                 if (scope.databases().contains(database)) {
-                    move.delete(List.of(database), slots);
+                    delete(List.of(database));
                 }
             }
             case "SWAPDB" -> {
@@ -293,6 +351,10 @@ final class Replay implements AutoCloseable {
             }
             default -> changeLibraries(command);
         }
+    }
+
+    private void delete(List<Integer> databases) {
+        move.delete(databases, slots, stored());
     }
 
     /** Libraries belong to the whole target, so only a move of everything may flush them. */
@@ -322,5 +384,8 @@ final class Replay implements AutoCloseable {
     @Override
     public void close() {
         port.close();
+        if (stored != null) {
+            move.reached(slots, stored);
+        }
     }
 }

@@ -2,15 +2,21 @@ package dev.varve.transfer.follow;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import dev.varve.client.Keys;
+import dev.varve.client.PercentEncoding;
 import dev.varve.client.RangeQuery;
 import dev.varve.redis.Database;
 import dev.varve.transfer.InvalidOptionException;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.dump.RdbSource;
 import dev.varve.transfer.redis.KeyMapping;
+import java.net.URLDecoder;
 import java.util.Arrays;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The databases that a move reads, and the keys of the target that belong to it. It deletes no other keys.
@@ -18,6 +24,8 @@ import java.util.stream.IntStream;
  * @param onlyDatabase the one that is read, unless the mapping has all
  */
 public record Scope(KeyMapping mapping, int onlyDatabase) implements RdbSource.Placement {
+
+    private static final Pattern IDENTITY = Pattern.compile("(all|one)/([^/]*)/");
 
     public Scope {
         String prefix = new String(mapping.prefix(), ISO_8859_1);
@@ -105,8 +113,28 @@ public record Scope(KeyMapping mapping, int onlyDatabase) implements RdbSource.P
         return prefix;
     }
 
-    /** Is the same for moves that write the same keys. */
+    /** Is the same for moves that write the same keys. It ends with a slash, and so begins no other identity. */
     String identity() {
-        return (mapping.allDatabases() ? "all " : "one ") + new String(mapping.prefix(), ISO_8859_1);
+        return (mapping.allDatabases() ? "all/" : "one/") + PercentEncoding.encode(mapping.prefix()) + "/";
+    }
+
+    /** Returns a scope with the same keys of the target; null if this is no {@link #identity}. */
+    static @Nullable Scope ofIdentity(String identity) {
+        Matcher words = IDENTITY.matcher(identity);
+        if (!words.matches()) {
+            return null;
+        }
+        try {
+            byte[] prefix = URLDecoder.decode(words.group(2), ISO_8859_1).getBytes(ISO_8859_1);
+            return new Scope(new KeyMapping(prefix, words.group(1).equals("all")), 0);
+        } catch (IllegalArgumentException | InvalidOptionException e) {
+            return null;
+        }
+    }
+
+    /** Returns the options of import that give this identity, each behind a blank. */
+    String options() {
+        return (mapping.allDatabases() ? " --all-databases" : "")
+                + (mapping.prefix().length == 0 ? "" : " --prefix " + Keys.show(mapping.prefix()));
     }
 }

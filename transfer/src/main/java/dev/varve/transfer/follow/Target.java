@@ -1,5 +1,6 @@
 package dev.varve.transfer.follow;
 
+import dev.varve.client.ConditionFailedException;
 import dev.varve.client.Listed;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
@@ -17,7 +18,7 @@ import java.util.function.Predicate;
 /** The server into which a move goes. Requests are repeated while it is away. Thread-safe. */
 record Target(VarveClient client, Port.Opener opener, Outage outage) {
 
-    private static final int DELETES_AT_ONCE = 1000;
+    private static final int KEYS_AT_ONCE = 1000;
 
     /** Returns a connection for commands, which its caller closes. */
     Port port() {
@@ -27,6 +28,17 @@ record Target(VarveClient client, Port.Opener opener, Outage outage) {
     /** Writes a batch that does no harm twice. */
     void write(WriteBatch batch) {
         var _ = request(server -> server.write(batch));
+    }
+
+    /** Returns false if the conditions of a batch do not hold. An earlier attempt may have changed that. */
+    boolean writeIf(WriteBatch batch) {
+        try {
+            write(batch);
+            return true;
+        } catch (ConditionFailedException e) {
+            outage.answered();
+            return false;
+        }
     }
 
     long count(RangeQuery range) {
@@ -63,26 +75,20 @@ record Target(VarveClient client, Port.Opener opener, Outage outage) {
         });
     }
 
-    /** Deletes those keys of a range that pass a test. */
-    void delete(RangeQuery range, Predicate<byte[]> isDeleted) {
+    /** Passes on those keys of a range that pass a test, in lists that fit into a batch. */
+    void select(RangeQuery range, Predicate<byte[]> isSelected, Consumer<List<byte[]>> each) {
         List<byte[]> keys = new ArrayList<>();
         scan(range.withKeysOnly(), listed -> {
-            if (isDeleted.test(listed.key())) {
+            if (isSelected.test(listed.key())) {
                 keys.add(listed.key());
             }
-            if (keys.size() >= DELETES_AT_ONCE) {
-                delete(keys);
+            if (keys.size() >= KEYS_AT_ONCE) {
+                each.accept(keys);
+                keys.clear();
             }
         });
-        delete(keys);
-    }
-
-    private void delete(List<byte[]> keys) {
         if (!keys.isEmpty()) {
-            WriteBatch batch = new WriteBatch();
-            keys.forEach(batch::delete);
-            write(batch);
-            keys.clear();
+            each.accept(keys);
         }
     }
 }

@@ -5,7 +5,7 @@
  * Following   all masters of a source: the lag, and the end      AofImport   the files of a log
  * Follower    one master, over a ReplicaLink
  * Replay      a snapshot, and then commands, in the same write as their Position
- * Rewriter    what Varve gets for a command
+ * Rewriter    what Varve gets for a command                      Ticket      a step that is too large to span shards
  * Move        the target: its Scope, the state of the move, and the LastStep
  * </pre>
  *

@@ -20,6 +20,7 @@ import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -335,9 +336,9 @@ public final class Importer {
         for (Ready entry : entries) {
             Item item = entry.item();
             if (item.part() == null) {
-                batch.put(item.key(), entry.value(), item.ttl());
+                batch.put(item.key(), entry.value(), item.timeLeft());
             } else {
-                batch.put(item.part());
+                batch.put(item.current(item.part()));
             }
         }
         client.write(batch);
@@ -352,7 +353,7 @@ public final class Importer {
                 remove(List.of(item));
                 return;
             } else if (!hasOnlyStrings) {
-                sequence.send(part, client, outage);
+                sequence.send(item, part, client, outage);
                 acknowledged(List.of(Ready.of(item, new byte[0])));
                 return;
             }
@@ -384,10 +385,11 @@ public final class Importer {
 
     private void put(Ready entry) {
         Item item = entry.item();
-        if (item.ttl() == null) {
+        Duration ttl = item.timeLeft();
+        if (ttl == null) {
             client.put(item.key(), entry.value()); // Servers of any version can do this.
         } else {
-            client.put(item.key(), entry.value(), PutOptions.defaults().withTtl(item.ttl()));
+            client.put(item.key(), entry.value(), PutOptions.defaults().withTtl(ttl));
         }
     }
 

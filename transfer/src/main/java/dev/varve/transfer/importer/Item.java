@@ -1,10 +1,12 @@
 package dev.varve.transfer.importer;
 
 import dev.varve.client.CollectionPart;
+import dev.varve.storage.io.Environment;
 import dev.varve.transfer.TransferException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param ttl the time after which the key ends; null if it does not end
  * @param value reads the value; another thread than that of the source may call it
  * @param part what the item has in place of a value if it is a part of a collection; else null
+ * @param ttlStart the time from which the time to live counts; null if it counts from the write
  */
 public record Item(
         long ordinal,
@@ -29,7 +32,8 @@ public record Item(
         int checksum,
         @Nullable Duration ttl,
         Value value,
-        @Nullable CollectionPart part) {
+        @Nullable CollectionPart part,
+        @Nullable Instant ttlStart) {
 
     /** What a member of a collection adds to a write, besides its strings. */
     private static final int MEMBER_BYTES = 64;
@@ -38,7 +42,7 @@ public record Item(
 
     /** An item whose key does not end. */
     public Item(long ordinal, byte[] key, long valueBytes, long steps, int checksum, Value value) {
-        this(ordinal, key, valueBytes, steps, checksum, null, value, null);
+        this(ordinal, key, valueBytes, steps, checksum, null, value, null, null);
     }
 
     /** An item whose value is at hand. */
@@ -50,7 +54,7 @@ public record Item(
         if (ttl != null) {
             crc.update(ttl.toString().getBytes(StandardCharsets.US_ASCII));
         }
-        return new Item(ordinal, key, value.length, steps, (int) crc.getValue(), ttl, () -> value, null);
+        return new Item(ordinal, key, value.length, steps, (int) crc.getValue(), ttl, () -> value, null, null);
     }
 
     /** A part of a collection. */
@@ -65,7 +69,27 @@ public record Item(
             }
         }
         long bytes = part.sizeBytes() + (long) MEMBER_BYTES * part.items().size();
-        return new Item(ordinal, part.key(), bytes, steps, (int) crc.getValue(), part.ttl(), NO_VALUE, part);
+        return new Item(ordinal, part.key(), bytes, steps, (int) crc.getValue(), part.ttl(), NO_VALUE, part, null);
+    }
+
+    /** Returns this item with a fixed deadline, which no delay of its write postpones. */
+    public Item readAt(Instant now) {
+        return new Item(ordinal, key, valueBytes, steps, checksum, ttl, value, part, now);
+    }
+
+    /** Returns the time to live for a write that is sent now. */
+    @Nullable
+    Duration timeLeft() {
+        if (ttl == null || ttlStart == null) {
+            return ttl;
+        }
+        long passedMillis = Environment.system().wallClock().millis() - ttlStart.toEpochMilli();
+        return Duration.ofMillis(Math.max(1, ttl.toMillis() - Math.max(0, passedMillis)));
+    }
+
+    /** Returns the item's part, or a piece of it, for a write that is sent now. */
+    CollectionPart current(CollectionPart piece) {
+        return new CollectionPart(piece.key(), piece.type(), piece.part(), piece.items(), timeLeft());
     }
 
     /** What the journal needs of this item. */

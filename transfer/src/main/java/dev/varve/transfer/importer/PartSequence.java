@@ -40,6 +40,9 @@ final class PartSequence {
     /** Whether the key has expired between two parts, which makes the others needless. */
     private volatile boolean hasExpired;
 
+    /** Whether a field with a deadline is stored. The server may delete it at any time, which changes the revision. */
+    private volatile boolean datesFields;
+
     private volatile boolean isRefused;
 
     PartSequence(byte[] key) {
@@ -101,6 +104,9 @@ final class PartSequence {
     /** Notes the revision of the write that has stored a part. */
     private void written(CollectionPart part, @Nullable String writeRevision) {
         revision = part.items().isEmpty() ? null : writeRevision;
+        if (part.type().equals("hash") && part.items().stream().anyMatch(item -> item.size() > 2)) {
+            datesFields = true;
+        }
     }
 
     /**
@@ -109,12 +115,12 @@ final class PartSequence {
      * @throws RefusedException if the server refuses it. A {@link ConditionFailedException} means that another client
      *     has changed the key since the part before
      */
-    void send(CollectionPart part, VarveClient client, Outage outage) {
+    void send(Item item, CollectionPart part, VarveClient client, Outage outage) {
         boolean mayBeStored = false;
         while (!hasExpired) {
             String expected = revision;
             try {
-                written(part, client.write(batch(part, expected)).revision());
+                written(part, client.write(batch(item.current(part), expected)).revision());
                 outage.answered();
                 return;
             } catch (ConditionFailedException e) {
@@ -130,7 +136,7 @@ final class PartSequence {
                 }
             } catch (RefusedException e) {
                 if (isTooLarge(e) && part.items().size() > 1) {
-                    sendHalves(part, client, outage);
+                    sendHalves(item, part, client, outage);
                     return;
                 }
                 outage.pauseOrThrow(e);
@@ -143,7 +149,10 @@ final class PartSequence {
 
     private WriteBatch batch(CollectionPart part, @Nullable String expected) {
         WriteBatch batch = new WriteBatch().put(part);
-        return part.part() == 0 ? batch : expected == null ? batch.ifAbsent(key) : batch.ifRevision(key, expected);
+        if (part.part() == 0 || datesFields) { // These do no harm twice.
+            return batch;
+        }
+        return expected == null ? batch.ifAbsent(key) : batch.ifRevision(key, expected);
     }
 
     private static boolean isTooLarge(RefusedException refusal) {
@@ -151,10 +160,18 @@ final class PartSequence {
                 || refusal.code().equals(ErrorCode.TOO_LARGE.code());
     }
 
-    private void sendHalves(CollectionPart part, VarveClient client, Outage outage) {
+    private void sendHalves(Item item, CollectionPart part, VarveClient client, Outage outage) {
         List<List<byte[]>> items = part.items();
         int half = items.size() / 2;
-        send(new CollectionPart(key, part.type(), part.part(), items.subList(0, half), part.ttl()), client, outage);
-        send(new CollectionPart(key, part.type(), 1, items.subList(half, items.size()), part.ttl()), client, outage);
+        send(
+                item,
+                new CollectionPart(key, part.type(), part.part(), items.subList(0, half), part.ttl()),
+                client,
+                outage);
+        send(
+                item,
+                new CollectionPart(key, part.type(), 1, items.subList(half, items.size()), part.ttl()),
+                client,
+                outage);
     }
 }

@@ -28,6 +28,9 @@ public final class RedisFunctions {
      */
     public static SortedMap<String, byte[]> list(RedisConnection redis) throws IOException {
         SortedMap<String, byte[]> libraries = new TreeMap<>();
+        if (redis.ask("FUNCTION", "LIST") instanceof List<?> names && names.isEmpty()) {
+            return libraries; // Varve shows the names to any user, and the code only to administrators.
+        }
         Object reply = redis.ask("FUNCTION", "LIST", "WITHCODE");
         if (reply instanceof Refusal refusal && !refusal.isUnknownCommand()) {
             throw new TransferException("The functions cannot be read: " + refusal.message());

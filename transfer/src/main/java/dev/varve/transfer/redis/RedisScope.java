@@ -33,6 +33,11 @@ public final class RedisScope {
         this.beginning = text(prefix) + (this.match == null ? "" : text(this.match.prefix()));
     }
 
+    /** Returns whether the import covers all keys of all databases. */
+    public boolean isEverything() {
+        return allDatabases && prefix.length == 0 && match == null;
+    }
+
     public boolean contains(byte[] key) {
         byte[] name = key;
         if (RedisKey.isState(key)) {

@@ -1,0 +1,204 @@
+package dev.varve.cli.transfer;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.cli.ExitCode;
+import dev.varve.protocol.ShardStatus;
+import dev.varve.server.ClusterSettings;
+import dev.varve.server.VarveServer;
+import dev.varve.storage.StoreOptions;
+import dev.varve.testkit.network.FreePort;
+import dev.varve.transfer.redis.RedisAddress;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/**
+ * A move into three nodes with shards, and back. The position and the databases from 1 on lie in the first shard, and
+ * the keys of database 0 in the others.
+ */
+@Tag("proof")
+@Timeout(900)
+class MoveOnShardsTest extends FollowFixture {
+
+    /** With this limit, a few thousand members are too many for a write across shards. */
+    private static final int BATCH_BYTES = 128 << 10;
+
+    private static final String TICKET = "\0varve-move";
+
+    private final Map<String, VarveServer> nodes = new ConcurrentHashMap<>();
+
+    @Override
+    VarveServer serve(String name) {
+        Map<String, ClusterSettings.Address> peers = new LinkedHashMap<>();
+        try {
+            for (String node : List.of("n1", "n2", "n3")) {
+                peers.put(node, new ClusterSettings.Address("127.0.0.1", FreePort.find()));
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        peers.keySet().stream()
+                .map(node -> CompletableFuture.runAsync(() -> startNode(node, peers), Thread::startVirtualThread))
+                .toList()
+                .forEach(CompletableFuture::join);
+        return node("n1");
+    }
+
+    private void startNode(String node, Map<String, ClusterSettings.Address> peers) {
+        int port = Objects.requireNonNull(peers.get(node)).port();
+        ClusterSettings cluster = new ClusterSettings(
+                "127.0.0.1", port, peers, true, null, ClusterSettings.Credentials.NONE, 0, 32 << 20, false, false);
+        StoreOptions store =
+                StoreOptions.defaults().withMaxValueBytes(BATCH_BYTES / 2).withMaxBatchBytes(BATCH_BYTES);
+        nodes.put(
+                node,
+                VarveServer.start(
+                        options(node).nodeId(node).cluster(cluster).store(store).build()));
+    }
+
+    private VarveServer node(String name) {
+        return Objects.requireNonNull(nodes.get(name));
+    }
+
+    private Stream<VarveServer> others(VarveServer one) {
+        return nodes.values().stream().filter(each -> !each.equals(one));
+    }
+
+    @AfterEach
+    void stopNodes() {
+        nodes.values().parallelStream().forEach(VarveServer::close);
+    }
+
+    private void use(Stream<VarveServer> servers) {
+        shell.environment.put("VARVE_URL", servers.map(RedisFixture::url).collect(Collectors.joining(",")));
+    }
+
+    /** A change of shards is refused while a replica catches up. */
+    private void change(String line) throws InterruptedException {
+        for (long end = System.nanoTime() + 4 * TIMEOUT.toNanos(); shell.run(line.split(" ", -1)) != ExitCode.OK; ) {
+            assertThat(System.nanoTime()).as(shell::err).isLessThan(end);
+            TimeUnit.MILLISECONDS.sleep(200);
+        }
+    }
+
+    private String leaderOfThePosition() throws InterruptedException {
+        change("shards list -o json");
+        return Objects.requireNonNull(
+                ShardStatus.parse(shell.out()).shards().getFirst().leader());
+    }
+
+    private void verify(RedisAddress redis) {
+        succeed("import " + as("", redis) + " --all-databases --verify --tolerance 1m");
+        assertThat(shell.out()).contains("no difference").doesNotContain("not compared");
+    }
+
+    @Test
+    void movesInThroughAFollowerAndBack() throws Exception {
+        use(nodes.values().stream());
+        change("shards enable --yes");
+        change("shards pause");
+        change("shards split a");
+        change("shards split m");
+        VarveServer leader = node(leaderOfThePosition());
+        server = others(leader).findFirst().orElseThrow();
+        use(Stream.of(server));
+        succeed("put stale 1");
+
+        RedisAddress redis = startRedis(NO_DELAY, "repl-backlog-size 64mb");
+        fill(redis);
+        Import moving = new Import(as("", redis), "--all-databases", "--mirror", "--yes").following();
+        writeAcrossShards(redis);
+        moving = stopAtACommandThatCannotSpanShards(redis, moving, leader);
+        countThroughASplitAndAnElection(redis, leader);
+        assertThat(moving.finish()).contains("The move is finished").doesNotContain("Copied");
+        verify(redis);
+
+        RedisAddress back = startRedis();
+        succeed("export " + as("", back));
+        verify(back);
+
+        send(redis, "SAVE");
+        Path dump = directory.resolve("redis-" + redis.port()).resolve("dump.rdb");
+        succeed("put stale 1");
+        succeed("import " + dump + " --mirror --yes");
+        verify(redis);
+        String log = "*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n".repeat(2);
+        succeed("import " + Files.writeString(directory.resolve("log.aof"), log) + " --prefix log/");
+        assertThat(call(varve(), "GET log/n")).isEqualTo("2");
+    }
+
+    private static void fill(RedisAddress redis) throws Exception {
+        eval(redis, """
+                for i = 1, 6000 do
+                    redis.call('ZADD', 'ranks', i, 'member-' .. i)
+                    redis.call('SADD', 'big', 'the-member-of-a-large-set-' .. i)
+                end
+                for i = 1, 500 do redis.call('SET', string.char(97 + i % 26) .. i, i, 'EX', 9000) end""");
+        send(redis, "RPUSH jobs c a b", "SET w_a 3", "XADD s 1-1 a 1", "XGROUP CREATE s g 0", "SELECT 3", "SET gone 1");
+        loadLibrary(redis, LIBRARY);
+    }
+
+    private static void writeAcrossShards(RedisAddress redis) throws Exception {
+        send(redis, "SORT jobs BY w_* STORE sorted", "LMOVE jobs taken LEFT RIGHT", "RENAME b1 y1", "COPY z25 c DB 2");
+        send(redis, "XREADGROUP GROUP g c STREAMS s >", "HSET h a 1 b 2", "SELECT 3", "FLUSHDB", "SET new 1 EX 9000");
+        if (has(redis, "hexpire")) {
+            send(redis, "HEXPIRE h 9000 FIELDS 1 a");
+        }
+        // This removal is too large to share a write with the position, and would remove further members again.
+        send(redis, "MULTI", "INCR a", "ZREMRANGEBYRANK ranks 0 3999", "INCR z", "EXEC", "INCR a");
+        eval(redis, "for i = 1, 3000 do redis.call('INCR', string.char(97 + i % 26) .. 'n' .. i % 1000) end");
+    }
+
+    /** Returns an import that continues behind that command. It uses the leader first. */
+    private Import stopAtACommandThatCannotSpanShards(RedisAddress redis, Import moving, VarveServer leader)
+            throws Exception {
+        send(redis, "RENAME big renamed", "DEL renamed");
+        assertThat(moving.ends(ExitCode.FAILED)).contains("cannot apply RENAME of 'big'", "varve shards keep");
+        assertThat(new Import(as("", redis), "--all-databases").ends(ExitCode.FAILED))
+                .contains("cannot apply RENAME of 'big'");
+
+        // As if the step had been applied, and the import had been killed before it could advance the position.
+        send(varve(), "DEL big");
+        send(varve(), "SET big" + TICKET + " used XX");
+        use(Stream.concat(Stream.of(leader), others(leader)));
+        return new Import(as("", redis), "--all-databases").following();
+    }
+
+    private void countThroughASplitAndAnElection(RedisAddress redis, VarveServer leader) throws Exception {
+        AtomicBoolean counts = new AtomicBoolean(true);
+        FutureTask<Boolean> counting = new FutureTask<>(() -> {
+            while (counts.get()) {
+                send(redis, "MULTI", "INCR a", "RPUSH more x", "INCR z", "EXEC");
+                TimeUnit.MILLISECONDS.sleep(20);
+            }
+            return true;
+        });
+        Thread.ofPlatform().daemon().start(counting);
+        try {
+            change("shards split t");
+            catchUp(redis, "");
+            leader.close();
+            catchUp(redis, "");
+        } finally {
+            counts.set(false);
+        }
+        counting.get();
+    }
+}
