@@ -44,6 +44,18 @@ test('the worst finding is the first sentence of Overview, and has its remedy', 
   assert.deepEqual(await page.locator('.finding code').allInnerTexts(), ['iostat -x 1']);
 });
 
+test('Overview warns of an unfinished move from Redis', async ({ server, open }) => {
+  const state = '@redis-db/move/all//slots';
+  await server.put(state, 'a position');
+  const page = await open();
+  const finding = page.locator('.finding', { hasText: 'A move from Redis is not finished' });
+  assert.equal(await finding.locator('code').innerText(), 'varve import --follow');
+  assert.doesNotMatch(await page.locator('.health').innerText(), /is healthy/);
+
+  await server.call('DELETE', `/v1/key?key=${encodeURIComponent(state)}`);
+  await finding.waitFor({ state: 'detached' });
+});
+
 test('Overview names a flooded key and its senders, while the flood lasts', async ({ server, open }) => {
   const page = await open('#/cluster');
   let requests = 1000;

@@ -5,8 +5,9 @@ import { absent, findings, known, lag, micros, role, tone } from '../lib/nodes.j
 import { rates } from '../lib/rates.js';
 import { card, count, decimal, duration, empty, h, member, note, percent, render, size, table } from './keys/frame.js';
 import { health } from './overview/health.js';
+import { unfinishedMove } from './overview/move.js';
 import { pastFailures, recentEvents, recentList } from './overview/recent.js';
-/** @import { Cluster, Findings, Job, Reports, Shard, Top } from '../lib/answers.js' */
+/** @import { Cluster, Finding, Findings, Job, Reports, Shard, Top } from '../lib/answers.js' */
 
 export const right = 'monitor';
 
@@ -63,6 +64,8 @@ export function show(view) {
   let cluster;
   /** @type {Findings | undefined} */
   let found;
+  /** @type {Finding[]} */
+  let moves = [];
   /** @type {Shard[]} */
   let shards = [];
   /** @type {Job[]} */
@@ -75,13 +78,14 @@ export function show(view) {
     render(view.tools, past.nodes.size > 1 && view.tabs('node', [['', 'All nodes'], ...[...past.nodes.keys()]
       .map((name) => [name, name])]), view.tabs('period', [['10m', '10 minutes'], ['1d', '1 day']]));
     if (!c || !f) return;
-    const [style, sentence] = health(c, f.findings, shards, jobs);
+    const all = [...f.findings.filter(tone), ...moves, ...f.findings.filter((each) => !tone(each))];
+    const [style, sentence] = health(c, all, shards, jobs);
     const measured = (/** @type {string} */ id) => f.nodes.find((n) => n.node === id);
     const onclick = () => /** @type {HTMLElement} */ (bottom.lastChild).scrollIntoView();
     render(top, h('div', `note head health ${style}`, h('p', { role: 'status' }, sentence),
       h('div', 'row', c.sharded && style !== 'good'
         && h('a', { class: 'button small', href: '#/shards' }, 'Show the shards'),
-        f.findings.some(tone) && h('button', { class: 'small', onclick }, 'Show the remedy'))), absent(past.missing));
+        all.some(tone) && h('button', { class: 'small', onclick }, 'Show the remedy'))), absent(past.missing));
     render(bottom, card('Nodes', null, table('Nodes', [
       ['Node', (m) => [h('b', null, m.id), m.trouble && h('p', 'muted', m.trouble)]],
       ['Role', (m) => role(c, m)],
@@ -91,7 +95,7 @@ export function show(view) {
       ['Fsync', (m) => known(measured(m.id)?.syncMicros, micros), 'num'],
       ['Free disk', (m) => known(measured(m.id)?.freeBytes, size), 'num'],
     ], c.members, (m) => m.id)),
-    card('Findings', null, f.findings.length ? findings(f.findings) : empty('The checks found no problem.')));
+    card('Findings', null, all.length ? findings(all) : empty('The checks found no problem.')));
   }
 
   function draw() {
@@ -122,6 +126,10 @@ export function show(view) {
   const check = view.poll(async () => {
     [cluster, found] = await Promise.all([view.get('v1/cluster'), view.get('v1/admin/findings', { nodes: 'all' })]);
     if (cluster?.sharded) ({ shards, jobs } = await view.get('v1/shards'));
+    describe();
+  }, 10000);
+  view.poll(async () => {
+    moves = await unfinishedMove(view);
     describe();
   }, 10000);
   view.poll(async () => {

@@ -1,0 +1,27 @@
+// A server does not know of moves from Redis: their state is in ordinary keys. `varve doctor` looks there too.
+import { ApiError } from '../../lib/api.js';
+import { may } from '../../lib/session.js';
+/** @import { Finding } from '../../lib/answers.js' */
+
+const STATE = '@redis-db/move/';
+
+/** @type {Finding} */
+const UNFINISHED = {
+  id: 'unfinished-move',
+  severity: 'warning',
+  node: null,
+  message: 'A move from Redis is not finished, so its keys do not expire.',
+  remedy: "If 'varve import --follow' runs, end it with Ctrl-C when the writers have stopped. Otherwise repeat that"
+    + ' import. If its source is gone, or programs use these keys already, add --finish.',
+};
+
+/** Finds nothing if the user may not read the state, or the server cannot. @param {View} view */
+export async function unfinishedMove(view) {
+  try {
+    const query = { prefix: STATE, limit: 1, consistency: 'stale' };
+    return may('read', STATE) && (await view.get('v1/keys', query)).entries.length > 0 ? [UNFINISHED] : [];
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    return []; // The findings of the server name the cause.
+  }
+}
