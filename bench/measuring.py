@@ -13,7 +13,7 @@ import redis
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "system-tests/redis-clients"))
 
-from common import Node, free_ports, until  # noqa: E402
+from common import VARVE, Node, free_ports, until  # noqa: E402, F401
 from shards import Shards  # noqa: E402, F401
 
 
