@@ -79,7 +79,7 @@ final class RespFinder implements Port.Opener {
                     }
                 } catch (IOException e) {
                     troubles.add("Cannot use Varve's Redis port at " + address.host() + ":" + address.port() + ": "
-                            + RedisSource.describe(e) + ".");
+                            + RedisSource.describe(e).replaceFirst("\\.$", "") + ".");
                 }
             }
         }

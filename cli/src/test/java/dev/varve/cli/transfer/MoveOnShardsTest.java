@@ -90,7 +90,7 @@ class MoveOnShardsTest extends FollowFixture {
         shell.environment.put("VARVE_URL", servers.map(RedisFixture::url).collect(Collectors.joining(",")));
     }
 
-    /** A change of shards is refused while a replica catches up. */
+    /** Repeats a command. A change is refused while a node joins, or a replica catches up. */
     private void change(String line) throws InterruptedException {
         for (long end = System.nanoTime() + 4 * TIMEOUT.toNanos(); shell.run(line.split(" ", -1)) != ExitCode.OK; ) {
             assertThat(System.nanoTime()).as(shell::err).isLessThan(end);
@@ -119,7 +119,7 @@ class MoveOnShardsTest extends FollowFixture {
         VarveServer leader = node(leaderOfThePosition());
         server = others(leader).findFirst().orElseThrow();
         use(Stream.of(server));
-        succeed("put stale 1");
+        change("put stale 1");
 
         RedisAddress redis = startRedis(NO_DELAY, "repl-backlog-size 64mb");
         fill(redis);
@@ -136,7 +136,7 @@ class MoveOnShardsTest extends FollowFixture {
 
         send(redis, "SAVE");
         Path dump = directory.resolve("redis-" + redis.port()).resolve("dump.rdb");
-        succeed("put stale 1");
+        change("put stale 1");
         succeed("import " + dump + " --mirror --yes");
         verify(redis);
         String log = "*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n".repeat(2);
@@ -175,8 +175,8 @@ class MoveOnShardsTest extends FollowFixture {
                 .contains("cannot apply RENAME of 'big'");
 
         // As if the step had been applied, and the import had been killed before it could advance the position.
-        send(varve(), "DEL big");
-        send(varve(), "SET big" + TICKET + " used XX");
+        await(varve(), "DEL big", "0");
+        await(varve(), "SET big" + TICKET + " used XX GET", "used");
         use(Stream.concat(Stream.of(leader), others(leader)));
         return new Import(as("", redis), "--all-databases").following();
     }

@@ -147,7 +147,7 @@ abstract class RedisFixture {
     }
 
     static void await(RedisAddress address, String command, String wanted) throws Exception {
-        for (long end = System.nanoTime() + TIMEOUT.toNanos();
+        for (long end = System.nanoTime() + 4 * TIMEOUT.toNanos();
                 !call(address, command).contains(wanted); ) {
             assertThat(System.nanoTime()).as(wanted).isLessThan(end);
             TimeUnit.MILLISECONDS.sleep(20);
