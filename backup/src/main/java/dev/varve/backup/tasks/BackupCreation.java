@@ -322,7 +322,7 @@ public final class BackupCreation {
         for (BackupFile file : lacking.files()) {
             followLogs();
             try {
-                downloads.fetch(part.hold(), file, part.address(), locked);
+                downloads.fetch(part.hold(), file, part.address(), patienceWith(part.address()), locked);
             } catch (HoldEndedException | UnavailableException e) {
                 setbacks.put(part.shard(), new Headway.Setback(e, part.address(), copiedFiles > before));
                 return;
@@ -339,6 +339,13 @@ public final class BackupCreation {
         if (part.shard() != 0) {
             copied.put(part.shard(), part);
         }
+    }
+
+    /** A pass waits only once for a node that stays away, which may have the holds of hundreds of shards. */
+    private Duration patienceWith(String address) {
+        boolean awaited = setbacks.values().stream()
+                .anyMatch(each -> each.failure() instanceof UnavailableException && address.equals(each.address()));
+        return awaited ? Duration.ZERO : Downloads.PATIENCE;
     }
 
     /** A backup whose holds all last needs no further entries, so the logs are followed only after a setback. */

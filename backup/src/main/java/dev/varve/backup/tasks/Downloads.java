@@ -117,9 +117,9 @@ final class Downloads implements AutoCloseable {
      * Downloads and verifies a file. It replaces the previous one.
      *
      * @param address that of the hold's node, for errors
-     * @throws UnavailableException if the node has sent nothing for a minute
+     * @throws UnavailableException if the node has sent nothing for the time of {@code patience}
      */
-    void fetch(Hold hold, BackupFile file, String address, RepositoryLock lock) throws IOException {
+    void fetch(Hold hold, BackupFile file, String address, Duration patience, RepositoryLock lock) throws IOException {
         try (StoreFile target = create(file)) {
             offset = 0;
             Duration lastByte = context.elapsed();
@@ -128,7 +128,7 @@ final class Downloads implements AutoCloseable {
                 IOException failure = receive(hold, file, target, lock);
                 if (offset > before) {
                     lastByte = context.elapsed();
-                } else if (context.hasPassed(PATIENCE, lastByte)) {
+                } else if (context.hasPassed(patience, lastByte)) {
                     throw new UnavailableException(
                             address + " does not send the file " + file.name()
                                     + (failure == null ? "." : ": " + TaskContext.sentence(failure)),

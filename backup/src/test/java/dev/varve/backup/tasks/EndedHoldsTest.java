@@ -241,6 +241,53 @@ class EndedHoldsTest {
     }
 
     @Test
+    void aNodeThatStaysDownIsAwaitedOnceForAllItsShards() throws IOException {
+        cluster.groups().forEach(group -> cluster.move(group, 0));
+        List<Duration> pauses = new ArrayList<>();
+        Backup backup = BackupCreation.create(
+                        destination((shard, file) -> {
+                            if (shard == 1 && file == 1) {
+                                cluster.groups().forEach(group -> cluster.move(group, 1));
+                                first.down = true;
+                            }
+                        }),
+                        List.of(first),
+                        Scene.WORK,
+                        new TaskContext(
+                                machine.environment(),
+                                duration -> {
+                                    clock.advance(duration);
+                                    pauses.add(duration);
+                                },
+                                ProgressListener.NONE))
+                .backup();
+
+        assertThat(shardsHeldAgain()).hasSize(6);
+        // One wait for the files, and one for the next hold of the root.
+        assertThat(pauses.stream().reduce(Duration.ZERO, Duration::plus))
+                .isLessThan(Downloads.PATIENCE.multipliedBy(3));
+        assertThat(ShardedSimulation.restored(open(), new Moment.OfBackup(backup.name())))
+                .isEqualTo(cluster.expected(backup.clusterRevision()));
+    }
+
+    @Test
+    void aRecoveryThatLosesASplitFailsOnlyTheRunningBackup() throws IOException {
+        ShardedStores.Survivor survivor = cluster.cutOff(1);
+        Event lostSplit = (shard, file) -> {
+            if (shard == 2 && file == 1) {
+                cluster.split("b");
+                cluster.move(3);
+            } else if (shard == 6 && file == 1) {
+                survivor.recover();
+            }
+        };
+        assertThatThrownBy(() -> create(lostSplit)).hasMessageContaining("shard 7");
+        assertThat(open().backupNames()).isEmpty();
+
+        create((_, _) -> {});
+    }
+
+    @Test
     void noPruneDeletesTheCopiedShardsBetweenTwoHolds() throws IOException {
         beforeHold = shard -> {
             if (held.size() > 7) {
