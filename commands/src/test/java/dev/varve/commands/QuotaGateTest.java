@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -74,7 +75,7 @@ final class QuotaGateTest {
     private CompletableFuture<Outcome> submit(Write write, long deadlineNanos) {
         CompletableFuture<Outcome> outcome = new CompletableFuture<>();
         sequencer.submit(write.command(Sender.SYSTEM), Durability.ACCEPTED, deadlineNanos, outcome::complete);
-        return outcome;
+        return outcome.orTimeout(1, TimeUnit.MINUTES); // No interrupt ends a join.
     }
 
     private void commit(Write write) {

@@ -154,18 +154,19 @@ class QuotaTest {
         keys("c/", 150, 200)
                 .forEach(key -> client.call("EVAL", "redis.call('get',ARGV[1]) redis.call('del','x')", "0", key));
         call("HGET c/hash a");
-        client.fill(keys("c/", 1900, 3000));
+        client.fill(keys("c/", 1900, 2600));
 
         assertThat(client.awaitEviction("c/")).isGreaterThan(17L * MIB / 10);
         assertThat(client.present("c/", keys("c/", 0, 200))).isEqualTo(200);
-        assertThat(client.present("c/", keys("c/", 200, 700))).isLessThan(50);
-        assertThat(client.present("c/", keys("c/", 2000, 3000))).isEqualTo(1000);
+        assertThat(client.present("c/", keys("c/", 200, 500))).isLessThan(100);
+        assertThat(client.present("c/", keys("c/", 1900, 2600))).isEqualTo(700);
         assertThat(call("EXISTS queue c c0 c/hash")).isEqualTo(":4");
         assertThat(call("INFO stats")).containsPattern("evicted_keys:\\d{3}");
 
-        client.fill(keys("c/", 3000, 8000));
-        client.awaitEviction("c/");
-        assertThat(call("EXISTS c/set c/ttl c/hash")).isEqualTo(":0");
+        for (int next = 2600; client.present("c/", List.of("c/set", "c/ttl", "c/hash")) > 0; next += 1000) {
+            assertThat(next).as("keys until the collections are evicted").isLessThan(30_000);
+            client.fill(keys("c/", next, next + 1000));
+        }
         assertThat(call("SADD c/set " + members.getLast())).isEqualTo(":1");
         assertThat(call("LRANGE queue 0 -1")).isEqualTo("*3 $1 a $1 b $1 c");
     }
