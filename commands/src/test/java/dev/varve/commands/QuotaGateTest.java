@@ -147,6 +147,19 @@ final class QuotaGateTest {
     }
 
     @Test
+    void aRemovedQuotaEvictsNothingHoweverLateTheKeeperIs() {
+        Quota cache = new Quota(1, quota.prefix(), MAX, true);
+        define(cache);
+        node.define(Quotas.NONE);
+        commit(put("q/a", 1));
+
+        List<EvictKeys.Victim> victims = List.of(new EvictKeys.Victim(bytes("q/a"), 0, 1));
+        commit(new Write().add(new EvictKeys(meter, cache, victims, true)));
+
+        assertThat(length("q/a")).isEqualTo(1);
+    }
+
+    @Test
     void oneWriteCannotGoFarBeyondTheLimit() {
         assertThat(meter.admit(18 << 20, false, 0, () -> {})).isEqualTo(QuotaMeter.Verdict.TOO_LARGE);
         define(new Quota(1, quota.prefix(), 18 << 20, true));

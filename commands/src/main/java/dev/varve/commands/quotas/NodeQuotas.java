@@ -63,7 +63,7 @@ public final class NodeQuotas {
             due = List.copyOf(removed);
             removed.clear();
         }
-        due.forEach(QuotaMeter::close);
+        due.forEach(QuotaMeter::retryWaiters);
     }
 
     @GuardedBy("this")
@@ -79,6 +79,7 @@ public final class NodeQuotas {
                 next.getLast().redefine(quota);
             }
         }
+        former.values().forEach(QuotaMeter::close); // At once, since an eviction may be under way.
         removed.addAll(former.values());
         if (!next.isEmpty() || !former.isEmpty()) {
             meters = new QuotaMeters(next);

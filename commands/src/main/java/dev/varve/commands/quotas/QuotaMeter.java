@@ -223,13 +223,10 @@ public final class QuotaMeter {
         reads = table;
     }
 
-    /** Lets all writes pass from now on. */
-    public void close() {
-        synchronized (this) {
-            isClosed = true;
-        }
+    /** From now on all writes pass, and no key is evicted. The writes that wait must be retried. */
+    synchronized void close() {
+        isClosed = true;
         reads = null;
-        retryWaiters();
     }
 
     /** Returns whether this is still the quota of the prefix. */
