@@ -85,6 +85,7 @@ class QuotaTest {
 
         for (String line : List.of(
                 "SET t/new 1",
+                "GETSET t/new 1",
                 "MSET free 1 t/new 1",
                 "APPEND t/100000 more",
                 "SETRANGE t/100000 5000 x",
