@@ -20,8 +20,11 @@ class SuitesTest {
     private static final Pattern PROOF = Pattern.compile("@Tag\\(\"proof\"\\)");
 
     /** The scripts that take screenshots or measure, and give no verdict. */
-    private static final Set<String> TOOLS =
-            Set.of("system-tests/console/screenshots", "system-tests/console/tree-bench", "system-tests/redis-suite");
+    private static final Set<String> TOOLS = Set.of(
+            "system-tests/console/screenshots",
+            "system-tests/console/tree-bench",
+            "system-tests/redis-suite",
+            "system-tests/redis-py-suite");
 
     /** Returns the words that the suites have for a key. */
     private static List<String> words(String key) throws IOException {
