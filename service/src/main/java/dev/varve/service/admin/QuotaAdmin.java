@@ -49,6 +49,7 @@ public final class QuotaAdmin {
      *
      * @param readers receives the meters in which reads are to be noted
      */
+    @SuppressWarnings("exports") // The environment is exported only to some modules.
     public void start(Environment environment, Consumer<QuotaMeters> readers) {
         ShardHost host = served.shards();
         QuotaKeeper started = new QuotaKeeper(served, host == null ? null : peers(host), environment, readers);

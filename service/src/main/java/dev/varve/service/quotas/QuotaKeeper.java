@@ -117,6 +117,7 @@ public final class QuotaKeeper implements AutoCloseable {
      * @param peers null on a single server
      * @param readers receives the meters in which reads are to be noted
      */
+    @SuppressWarnings("exports") // The environment is exported only to some modules.
     public QuotaKeeper(
             ServedStore served, @Nullable Peers peers, Environment environment, Consumer<QuotaMeters> readers) {
         this.served = served;
