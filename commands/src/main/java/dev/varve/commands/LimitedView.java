@@ -79,6 +79,13 @@ abstract class LimitedView implements KeyView {
     // ---- For operations ----
 
     @Override
+    public final void noteTaker() {
+        if (prior.charge != null) {
+            prior.charge.takers++;
+        }
+    }
+
+    @Override
     public final void spend(int steps) {
         prior.spend(steps, 0);
     }

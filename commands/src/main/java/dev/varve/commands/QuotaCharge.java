@@ -22,6 +22,9 @@ final class QuotaCharge {
     /** The growth under each quota whose keys the write changes. It may be negative. */
     private Map<QuotaMeter, Long> growth = Map.of();
 
+    /** The operations that have {@linkplain KeyView#noteTaker turned out} to take items. */
+    int takers;
+
     QuotaCharge(QuotaMeters quotas) {
         this.quotas = quotas;
     }

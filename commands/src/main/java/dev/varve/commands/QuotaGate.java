@@ -43,7 +43,7 @@ final class QuotaGate {
         List<Operation> operations = pending.command.operations();
         boolean takes = !operations.isEmpty()
                 && pending.command.changes().isEmpty()
-                && operations.stream().allMatch(Operation::takes);
+                && operations.stream().filter(Operation::takes).count() + charge.takers == operations.size();
         for (QuotaMeter meter : charge.meters()) {
             long bytes = charge.bytes(meter);
             QuotaMeter.Verdict verdict = meter.admit(bytes, takes, pending.submittedNanos, retry);

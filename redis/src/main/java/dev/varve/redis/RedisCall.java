@@ -183,7 +183,7 @@ public final class RedisCall implements EncodedOperation, Task {
 
     @Override
     public boolean takes() {
-        return command.has(Flag.TAKES) && !command.name().equals("getset"); // It brings a new value.
+        return command.takesItems();
     }
 
     @Override

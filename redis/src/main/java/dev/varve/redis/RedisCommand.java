@@ -49,6 +49,11 @@ public record RedisCommand(
         return flags.contains(flag);
     }
 
+    /** Returns whether consumers of a queue use the command, so that a full quota must leave it some room. */
+    public boolean takesItems() {
+        return has(Flag.TAKES) && !name.equals("getset"); // It brings a new value.
+    }
+
     /** Returns whether the command takes so many arguments. */
     public boolean accepts(int arguments) {
         return arity >= 0 ? arguments == arity : arguments >= -arity;

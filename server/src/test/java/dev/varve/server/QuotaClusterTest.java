@@ -7,7 +7,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
@@ -97,6 +99,41 @@ class QuotaClusterTest {
             client.await("t/", quota -> quota.usedBytes() == 4);
             assertThat(client.call("LRANGE", "queue", "0", "-1")).isEqualTo("*2 $1 a $1 b");
         });
+    }
+
+    @Test
+    void aLeaderThatIsCutOffFromTheRootEvictsNothingAfterTheRemovalOfTheQuota() throws IOException {
+        maxLevel.set(Integer.MAX_VALUE);
+        cluster.startSharded();
+        int shard = cluster.shardOf("c/");
+        String cutOff = cluster.nodesOf(shard).stream()
+                .filter(node -> !node.equals(cluster.leader(0)))
+                .findFirst()
+                .orElseThrow();
+        cluster.transfer(shard, cutOff);
+        on(cutOff, client -> {
+            client.set("c/", MIB, "evict");
+            client.await("c/", _ -> true);
+        });
+        Objects.requireNonNull(cluster.host(cutOff).replica(0)).transport().close();
+        on(
+                other(cutOff),
+                client -> assertThat(client.http("DELETE /v1/quotas?prefix=c/").status())
+                        .isEqualTo(204));
+
+        try (QuotaClient client = new QuotaClient(cluster.server(cutOff))) {
+            List<String> lasting = new ArrayList<>();
+            for (String key : keys("c/", 0, 60)) { // The leader lets the writers wait beyond its old limit.
+                if (client.http("PUT /v1/key?timeout=3s&key=" + key, "v".repeat(100_000))
+                                .status()
+                        >= 300) {
+                    break;
+                }
+                lasting.add(key);
+            }
+            assertThat(lasting).hasSizeGreaterThan(11);
+            assertThat(client.present("c/", lasting)).isEqualTo(lasting.size());
+        }
     }
 
     private void upgrade() throws IOException {

@@ -65,7 +65,7 @@ class QuotaTest {
     @Tag("proof")
     void aFullPrefixRefusesWhatAddsAlsoAfterARestartUntilKeysAreDeleted() throws IOException {
         for (String line : List.of(
-                "RPUSH t/list a b c d",
+                "RPUSH t/list a b c d e",
                 "ZADD t/scores 1 a 2 b",
                 "HSET t/hash a 1 b 2",
                 "XADD t/stream 1-1 a b",
@@ -94,7 +94,8 @@ class QuotaTest {
                 "RENAME outside t/new",
                 "SUNIONSTORE t/new members",
                 "SORT members ALPHA STORE t/new",
-                "EVAL redis.call('set','t/'..'new',1) 0")) {
+                "EVAL redis.call('set','t/'..'new',1) 0",
+                "EVAL redis.call('set','t/new',('x'):rep(500));redis.call('lpop','t/list') 0")) {
             assertThat(call(line)).as(line).startsWith("-OOM the keys under \"t/\" have reached their quota");
         }
         assertProblem(client.http("PUT /v1/key?key=t/new", "1"), 507, "quota-exceeded");
@@ -104,6 +105,8 @@ class QuotaTest {
                 "LPOP t/list",
                 "BRPOP t/list 0",
                 "LMOVE t/list t/active LEFT RIGHT",
+                "EVAL redis.call('rpoplpush','t/list','t/active');return(redis.call('hset','t/job','lock',1)) 0",
+                "EVAL redis.call('del','t/lock');return(redis.call('zadd','t/done',1,'job')) 0",
                 "ZPOPMIN t/scores",
                 "HDEL t/hash a",
                 "XREADGROUP GROUP group worker STREAMS t/stream >",

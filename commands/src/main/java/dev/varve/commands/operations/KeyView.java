@@ -134,6 +134,9 @@ public interface KeyView {
      */
     default void emit(KeyEvent event, byte[] key) {}
 
+    /** Tells that the operation {@linkplain Operation#takes takes items}, if only its run shows that. Call it once. */
+    default void noteTaker() {}
+
     /** Counts work that the view does not see. A step takes about as long as a read from memory. */
     void spend(int steps);
 

@@ -53,6 +53,7 @@ final class ScriptRun {
 
     private Database database;
     private boolean version3;
+    private boolean hasWritten;
     private @Nullable JsonLibrary json;
     private @Nullable ScriptRandom random;
 
@@ -176,6 +177,12 @@ final class ScriptRun {
             throw notAllowed();
         } else if (readOnly && command.has(Flag.WRITE)) {
             throw new CommandException("ERR Write commands are not allowed from read-only scripts.");
+        }
+        if (!hasWritten && command.has(Flag.WRITE)) { // As in Redis, the first write decides when memory is full.
+            hasWritten = true;
+            if (command.takesItems() || !command.has(Flag.DENY_OOM)) {
+                view.noteTaker();
+            }
         }
         command.function().run(call, reply);
     }

@@ -22,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * Frees some bytes of a part. It walks the keys like the hand of a clock, and begins at a key with an old use. A key
  * whose revision is not after the cutoff is a candidate, and becomes a victim unless a node has read it since.
  *
+ * <p>The node catches up with the root after it has found candidates. So however far it has lagged, a key that was
+ * written after the removal of the quota is no victim.
+ *
  * <p>A whole turn can find too little, if all keys are in constant use. The eviction may then <em>insist</em>, and take
  * any keys in a second turn.
  */
@@ -96,7 +99,7 @@ final class Eviction implements Job {
             return Next.NOTHING;
         }
         candidates = walk();
-        reads = part.lastReads(candidates.stream()
+        reads = part.lastReadsAndQuotas(candidates.stream()
                 .mapToLong(each -> LastReads.hash(each.key()))
                 .toArray());
         return Next.STEP;

@@ -221,8 +221,14 @@ final class LedPart {
         return keeper.waking(keeper.exchange.lastReads(ledger.meter, hashes));
     }
 
+    /** Like {@link #lastReads}, but ends only when this node knows each change of the quotas that was made so far. */
+    CompletableFuture<long[]> lastReadsAndQuotas(long[] hashes) {
+        return keeper.waking(lastReads(hashes).thenCombine(keeper.catchUpWithRoot(), (reads, _) -> reads));
+    }
+
     /** Lets the sequencer of this node decide an operation. It fails if another node leads by now. */
     CompletableFuture<Outcome> submit(Operation operation) {
+        keeper.awaitMeters();
         CompletableFuture<Outcome> outcome = new CompletableFuture<>();
         Command command = new Write().add(operation).command(Sender.SYSTEM);
         if (replica instanceof ShardReplica group) {

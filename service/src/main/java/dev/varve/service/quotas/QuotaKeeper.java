@@ -1,5 +1,6 @@
 package dev.varve.service.quotas;
 
+import dev.varve.commands.Consistency;
 import dev.varve.commands.quotas.LastReads;
 import dev.varve.commands.quotas.NodeQuotas;
 import dev.varve.commands.quotas.Quota;
@@ -67,6 +68,9 @@ public final class QuotaKeeper implements AutoCloseable {
 
     /** A table takes at most this part of its quota: a slot for each 64 bytes. */
     private static final int READS_QUOTA_DIVISOR = 8;
+
+    /** So long an eviction waits for the root. */
+    private static final long ROOT_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     /** The other nodes of a cluster. */
     public interface Peers {
@@ -191,6 +195,25 @@ public final class QuotaKeeper implements AutoCloseable {
             thread.start();
         }
         thread.wake();
+    }
+
+    /** Ends when this node has applied all that the root has committed so far. Fails if it is cut off. */
+    CompletableFuture<Boolean> catchUpWithRoot() {
+        CompletableFuture<Boolean> current = new CompletableFuture<>();
+        served.replica().awaitCurrent(Consistency.LINEARIZABLE, nanos() + ROOT_NANOS, late -> {
+            var _ = late == null ? current.complete(true) : current.completeExceptionally(late);
+        });
+        return current;
+    }
+
+    /** Waits until the meters follow the quotas that this node has applied. Throws if it cannot read them. */
+    void awaitMeters() {
+        Users users = served.users().known();
+        var _ = users.table();
+        String trouble = users.quotas().trouble();
+        if (trouble != null) {
+            throw new StoreException(StoreException.Kind.IO, trouble);
+        }
     }
 
     /** Returns a result whose end wakes the thread. */
