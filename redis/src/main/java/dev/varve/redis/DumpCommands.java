@@ -80,7 +80,8 @@ final class DumpCommands {
         long micros = StringCommands.micros(within(call, 2, Long.MAX_VALUE, "TTL value, must be >= 0"), false);
         check(view, call.bytes(3));
         store(view, key, call.bytes(3));
-        if (micros == 0 || (absolute ? Expiry.at(micros) : Expiry.in(micros)).applyTo(view, key)) {
+        boolean exists = view.find(key) != null; // All fields of a hash may be overdue.
+        if (exists && (micros == 0 || (absolute ? Expiry.at(micros) : Expiry.in(micros)).applyTo(view, key))) {
             view.emit(KeyEvent.NEW, key); // Also if it replaces a key.
             view.emit(KeyEvent.RESTORE, key);
         } else if (existed) {

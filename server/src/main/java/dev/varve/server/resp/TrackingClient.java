@@ -82,6 +82,12 @@ final class TrackingClient implements Tracking.Cache {
     /** Whether {@code CLIENT CACHING} concerns the next command. */
     private boolean isException;
 
+    /** The same before the present command. An {@code EXEC} may make an exception after some of its reads. */
+    private boolean wasException;
+
+    /** Whether a read was tracked since the last script. */
+    private boolean hasRead;
+
     /** Whether database 0 has read a key of another database by its full name. */
     private boolean usesFullNames;
 
@@ -169,19 +175,27 @@ final class TrackingClient implements Tracking.Cache {
             case DEFAULT -> true;
             case BCAST -> false;
             case OPTIN -> isException;
-            case OPTOUT -> !isException;
+            case OPTOUT -> !wasException;
         };
         long after = answered + unanswered.size() + 1;
         boolean matters = false;
+        int keyBytesMax = connection.server().limits().keyBytesMax();
+        List<byte[]> read = new ArrayList<>();
         for (Operation operation : command.direct.operations()) {
             matters |= !operation.deletedRanges().isEmpty();
             List<byte[]> changed = operation.onlyReads() ? List.of() : operation.changedKeys();
+            if (changed.isEmpty() && !operation.onlyReads()) {
+                beforeScript(command, read, after);
+            }
             for (byte[] key : changed.isEmpty() ? operation.keys() : List.<byte[]>of()) {
                 matters = true;
                 usesFullNames |=
                         connection.database().number() == 0 && databaseOf(key).number() != 0;
-                if (tracks) {
+                if (tracks && key.length <= keyBytesMax) {
                     tracker.track(key, operation.onlyReads() ? after : 0);
+                    if (operation.onlyReads()) {
+                        read.add(key);
+                    }
                 }
             }
             for (byte[] key : changed) {
@@ -195,10 +209,26 @@ final class TrackingClient implements Tracking.Cache {
                 knownChanges(operation).forEach(tracker::keep);
             }
         }
+        hasRead |= !read.isEmpty();
         if (matters) {
             command.isTracked = true;
             unanswered.add(command);
         }
+    }
+
+    /**
+     * The log does not name a key that one write creates, reads and deletes, and a script does not name what it
+     * deletes. So it shares no write with earlier reads, except those of its transaction, which are invalidated.
+     */
+    private void beforeScript(PipedCommand command, List<byte[]> readInTransaction, long after) {
+        command.alone |= hasRead;
+        hasRead = false;
+        for (byte[] key : readInTransaction) {
+            if (tracker.forget(key)) {
+                hold(key, 0, after);
+            }
+        }
+        readInTransaction.clear();
     }
 
     /** Returns the keys of a write for which the log's report is needless, or unwanted. A script only names keys. */
@@ -229,6 +259,7 @@ final class TrackingClient implements Tracking.Cache {
     /** Called after each command. An exception lasts for the next command or transaction. */
     void dispatched(RespCommand command) {
         isException &= connection.queue().isOpen() || command.name().equals("client");
+        wasException = isException;
     }
 
     /** Called after each reply. */

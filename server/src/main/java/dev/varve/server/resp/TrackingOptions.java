@@ -2,6 +2,7 @@ package dev.varve.server.resp;
 
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
+import dev.varve.redis.Database;
 import dev.varve.service.waits.Tracking;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -73,6 +74,8 @@ record TrackingOptions(Mode mode, boolean noLoop, long redirect, List<String> pr
         if (arguments.bytes(index).length > Tracking.PREFIX_BYTES_MAX) {
             throw new CommandException(
                     "ERR the prefix is too long, the limit is " + Tracking.PREFIX_BYTES_MAX + " bytes");
+        } else if (arguments.text(index).startsWith(Database.PREFIX)) {
+            throw new CommandException("ERR a prefix holds in all databases; leave out " + Database.PREFIX + "N/");
         }
         return arguments.text(index);
     }

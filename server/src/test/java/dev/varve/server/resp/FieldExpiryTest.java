@@ -125,6 +125,22 @@ class FieldExpiryTest {
     }
 
     @Test
+    void aDumpWhoseFieldsAreAllOverdueDeletesTheKeyThatItReplaces() throws Exception {
+        start(ClusterLevel.HIGHEST);
+        expect("CONFIG SET notify-keyspace-events KA = +OK | HSETEX h PX 1 FIELDS 1 a 1 = :1 | SET k 1 = +OK");
+        String dump = call("DUMP h").split(" ", 2)[1];
+        Thread.sleep(5); // A dump has the deadlines by the wall clock.
+        try (RedisSocket listener =
+                new RedisSocket(Objects.requireNonNull(server.respAddress()).getPort())) {
+            assertThat(listener.call("SUBSCRIBE", "__keyspace@0__:k")).endsWith(":1");
+
+            assertThat(redis.call("RESTORE", "k", "0", dump, "REPLACE")).isEqualTo("+OK");
+
+            assertThat(listener.reply()).endsWith(" del");
+        }
+    }
+
+    @Test
     @Tag("proof")
     void theLeaderDeletesOverdueFieldsWhateverHappenedToTheirHash() throws Exception {
         start(ClusterLevel.HIGHEST);

@@ -3,6 +3,7 @@ package dev.varve.server.resp;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
@@ -189,6 +190,52 @@ class TrackingTest extends WaitingFixture {
     }
 
     @Test
+    void anExceptionWithinATransactionSparesItsEarlierReads() throws Exception {
+        RedisSocket client = tracking(connect(), "OPTOUT");
+        for (String line : List.of("MULTI", "GET a", "CLIENT CACHING NO", "EXEC", "GET b")) {
+            call(client, line);
+        }
+
+        call(other, "SET a 1");
+        call(other, "SET b 1");
+
+        assertThat(next(client)).isEqualTo(invalidation("a"));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aKeyThatIsSetReadAndDeletedByAScriptIsInvalidated(boolean inTransaction) throws Exception {
+        RedisSocket client = tracking(connect(), "");
+        call(client, "GET end");
+        String lines = "SET k 1|GET k|EVAL redis.call('del','k') 0";
+
+        send(client, (inTransaction ? "MULTI|" + lines + "|EXEC|ECHO done" : lines + "|ECHO done").split("\\|", -1));
+        List<String> received = new ArrayList<>();
+        while (!received.contains("done")) {
+            received.add(next(client));
+        }
+        call(other, "SET end 1");
+        while (!received.contains(invalidation("end"))) {
+            received.add(next(client));
+        }
+
+        assertThat(received).contains(invalidation("k"));
+    }
+
+    @Test
+    void aKeyThatIsTooLongTakesNoRoomInTheTable() throws Exception {
+        RedisSocket modest = tracking(connectAs("modest", "{'read':''}"), "");
+        RedisSocket greedy = tracking(connectAs("greedy", "{'read':''}"), "");
+        call(modest, "MGET first second");
+
+        greedy.send(List.of("GET", "x".repeat(2 << 20)));
+        next(greedy);
+        call(other, "SET second 1");
+
+        assertThat(next(modest)).isEqualTo(invalidation("second"));
+    }
+
+    @Test
     void aUserLearnsOnlyOfKeysThatItMayRead() throws Exception {
         RedisSocket broadcast = tracking(connectAs("app", "{'read':'app/'}"), "BCAST PREFIX a PREFIX s");
         RedisSocket reading = tracking(connectAs("web", "{'read':'app/'}"), "");
@@ -273,6 +320,7 @@ class TrackingTest extends WaitingFixture {
                 .contains("the limit is 256");
         assertThat(call(client, "CLIENT TRACKING ON BCAST" + " PREFIX p".repeat(128)))
                 .contains("the limit is 128");
+        assertThat(call(client, "CLIENT TRACKING ON BCAST PREFIX @redis-db/1/")).contains("in all databases");
         assertThat(call(client, "CLIENT TRACKING ON BCAST PREFIX")).isEqualTo("-ERR syntax error");
         assertThat(call(client, "CLIENT CACHING YES")).endsWith("in OPTIN mode.");
         assertThat(call(client, "CLIENT TRACKINGINFO"))
