@@ -109,6 +109,11 @@ public final class LocalSequencer implements AutoCloseable {
         sequencer.submit(command, durability, deadlineNanos, callback);
     }
 
+    /** Returns the level that the next write gives the store, unless it has a higher one. */
+    public int levelDue() {
+        return levelDue.get();
+    }
+
     /**
      * Raises the level of the store.
      *

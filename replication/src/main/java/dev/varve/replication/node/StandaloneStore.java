@@ -106,7 +106,8 @@ public final class StandaloneStore implements ServedStore, Replica {
 
     @Override
     public int freeLevel() {
-        return Math.max(level(), Math.min(profile.maxLevel(), ClusterLevel.TRANSACTIONS));
+        return Math.max(
+                Math.max(level(), sequencer.levelDue()), Math.min(profile.maxLevel(), ClusterLevel.TRANSACTIONS));
     }
 
     private StoreException forbidden(int level) {

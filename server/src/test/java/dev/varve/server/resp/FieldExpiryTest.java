@@ -127,7 +127,8 @@ class FieldExpiryTest {
     @Test
     void aDumpWhoseFieldsAreAllOverdueDeletesTheKeyThatItReplaces() throws Exception {
         start(ClusterLevel.HIGHEST);
-        expect("CONFIG SET notify-keyspace-events KA = +OK | HSETEX h PX 1 FIELDS 1 a 1 = :1 | SET k 1 = +OK");
+        expect("CONFIG SET notify-keyspace-events Kg = +OK"); // It holds before the first write, too.
+        expect("HSETEX h PX 1 FIELDS 1 a 1 = :1 | SET k 1 = +OK");
         String dump = call("DUMP h").split(" ", 2)[1];
         Thread.sleep(5); // A dump has the deadlines by the wall clock.
         try (RedisSocket listener =
