@@ -1,5 +1,5 @@
 // For bench/redis: node bullmq.cjs PORT JOBS. Adds empty jobs and works on them, 64 at a time.
-// Prints the jobs a second, and p50 and p99 of the time from adding a job to its end, as redis-benchmark --csv would.
+// Prints the jobs a second, and p50 and p99 of the time from adding a job to its end, in a line of CSV.
 const {Queue, Worker} = require('bullmq');
 
 const [port, jobs] = process.argv.slice(2).map(Number);

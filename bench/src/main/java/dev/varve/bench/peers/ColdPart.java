@@ -119,9 +119,8 @@ final class ColdPart {
     }
 
     private void request(RedisServer server, RedisProcess process, Results.Round round) {
+        RedisLoad load = new RedisLoad(run.processes(), process, keys, List.of());
         for (RedisWorkload workload : REQUESTS) {
-            // Two runs of redis-benchmark can have the same seed. With the same range they would ask for the same keys.
-            RedisLoad load = new RedisLoad(run.processes(), process, keys - REQUESTS.indexOf(workload), List.of());
             say(server, workload.title());
             round.add(workload.id(), server.title, load.send(workload, keys / KEYS_PER_REQUEST));
         }

@@ -34,8 +34,8 @@ import picocli.CommandLine.Option;
         description = {
             "Compares 'varve server --resp' with Valkey and Kvrocks, which are set to sync every write. Prints tables,"
                     + " and writes them with JSON and a chart.",
-            "Needs redis-benchmark (Debian: apt-get install redis-tools). A peer that is not on the PATH is left out,"
-                    + " and so is BullMQ without npm. This installs both peers into DIR/bin:",
+            "A peer that is not on the PATH is left out, and so is BullMQ without npm. This installs both peers into"
+                    + " DIR/bin:",
             "  micromamba create -p DIR -c conda-forge valkey-server kvrocks"
         },
         footer = {
@@ -43,7 +43,7 @@ import picocli.CommandLine.Option;
             "Values have 256 bytes, and there are 64 clients unless a row names another number. The servers take turns,"
                     + " and each round has another order. A turn begins when the server before it is idle."
                     + " Ratios are taken within a round, and the median of the rounds is reported."
-                    + " The processor time is that of the server for each request.",
+                    + " The processor time is that of the server for each request. The JSON also has that of the client.",
             "Each part has new servers. Those of 'strings' stay idle while the next parts run, until their memory is"
                     + " measured again. 'tenfold' compares two Varve servers, one of them with ten times the keys.",
             "'cold' has random values of 1 KiB, and new stores in each round. Each server runs in a control group with"
@@ -69,13 +69,13 @@ public final class RedisBench implements Callable<Integer> {
             names = "--parts",
             paramLabel = "PART",
             split = ",",
-            description = "Only these parts: ${COMPLETION-CANDIDATES}.")
-    private List<Part> parts = List.of();
+            description = "Any of ${COMPLETION-CANDIDATES}. Default: all but cold.")
+    private List<Part> parts = List.of(Part.strings, Part.collections, Part.tenfold);
 
     @Option(
             names = "--seconds",
             paramLabel = "N",
-            defaultValue = "2",
+            defaultValue = "1",
             description = "Seconds for each measurement. Default: ${DEFAULT-VALUE}.")
     private int seconds;
 
@@ -97,8 +97,7 @@ public final class RedisBench implements Callable<Integer> {
             names = "--only",
             paramLabel = "REGEX",
             defaultValue = "",
-            description =
-                    "Only the rows whose titles contain this. The part 'cold' then runs only if --parts names it.")
+            description = "Only the rows whose titles contain this. The part 'cold' ignores it.")
     private Pattern only = Pattern.compile("");
 
     @Option(
@@ -202,7 +201,7 @@ public final class RedisBench implements Callable<Integer> {
     /** Returns those workloads of a part that the options select and that can run. */
     private List<RedisWorkload> rows(Part part, List<RedisWorkload> workloads) {
         return workloads.stream()
-                .filter(workload -> parts.isEmpty() || parts.contains(part))
+                .filter(workload -> parts.contains(part))
                 .filter(workload -> only.matcher(workload.title()).find())
                 .filter(workload -> !workload.isBullMq() || Programs.isInstalled("npm"))
                 .toList();
@@ -224,7 +223,7 @@ public final class RedisBench implements Callable<Integer> {
             if (!tenfold.isEmpty()) {
                 sections.put(Part.tenfold, inMemory.tenfold(tenfold));
             }
-            if (parts.contains(Part.cold) || (parts.isEmpty() && only.pattern().isEmpty())) {
+            if (parts.contains(Part.cold)) {
                 measureCold(run, facts, sections);
             }
         } finally {

@@ -50,7 +50,7 @@ final class RedisFill {
         this.port = port;
     }
 
-    /** Returns a number as {@code redis-benchmark} writes it into keys. */
+    /** Returns a number as a {@link ClosedLoop} writes it into keys. */
     static String digits(long number) {
         String plain = Long.toString(number);
         return "0".repeat(DIGITS - plain.length()) + plain;

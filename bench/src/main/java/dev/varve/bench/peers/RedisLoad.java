@@ -3,12 +3,14 @@ package dev.varve.bench.peers;
 import dev.varve.bench.harness.Processes;
 import dev.varve.bench.harness.Series;
 import dev.varve.cli.Failure;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** Runs {@code redis-benchmark} or BullMQ on one server. */
+/** Runs a {@link ClosedLoop} or BullMQ on one server. */
 final class RedisLoad {
 
     /** The processor time of the server for each request, in microseconds. */
@@ -17,7 +19,7 @@ final class RedisLoad {
     /** The latency of the slowest request. */
     static final String SLOWEST_MICROS = "slowestMicros";
 
-    private static final int FIRST_REQUESTS = 2_000;
+    private static final int FIRST_JOBS = 2_000;
     private static final long SECONDS_MAX = 600;
     private static final String LINE_END = "\",?\"?";
 
@@ -26,8 +28,8 @@ final class RedisLoad {
     private final int keys;
     private final List<String> bullMq;
 
-    /** The last rates by workload, from which the number of requests follows. */
-    private final Map<RedisWorkload, Double> rates = new HashMap<>();
+    /** The last rate of BullMQ, from which the number of its jobs follows. */
+    private double jobsPerSecond;
 
     /**
      * @param keys the number of keys
@@ -40,44 +42,57 @@ final class RedisLoad {
         this.bullMq = bullMq;
     }
 
-    /** Runs a workload for about the given time, as far as its former rate tells. Returns the figures by name. */
+    /** Runs a workload for about the given time. Returns the figures by name. */
     Map<String, Double> run(RedisWorkload workload, double seconds) {
-        int parts = Math.max(1, workload.commands().size());
-        return send(workload, (int) Math.max(FIRST_REQUESTS, rates.getOrDefault(workload, 0.0) * seconds / parts));
+        if (!workload.isBullMq()) {
+            return send(workload, Long.MAX_VALUE, seconds / workload.commands().size());
+        }
+        int jobs = (int) Math.max(FIRST_JOBS, jobsPerSecond * seconds);
+        List<String> command = Stream.concat(bullMq.stream(), Stream.of("" + server.port(), "" + jobs))
+                .toList();
+        double before = server.cpuMicros();
+        Map<String, Double> figures = parse(processes.run("load", command, SECONDS_MAX));
+        figures.put(CPU_MICROS, (server.cpuMicros() - before) / jobs);
+        jobsPerSecond = figures.getOrDefault(Series.PER_SECOND, 0.0);
+        return figures;
     }
 
     /** Sends each command of a workload so many times. Returns the figures by name. */
     Map<String, Double> send(RedisWorkload workload, int requests) {
-        int parts = Math.max(1, workload.commands().size());
+        return send(workload, requests, SECONDS_MAX);
+    }
+
+    /** The limits hold for the first command. The others are sent as often. */
+    private Map<String, Double> send(RedisWorkload workload, long requestsMax, double secondsMax) {
         double before = server.cpuMicros();
         Map<String, Double> figures = new HashMap<>();
-        double secondsOfRequest = 0;
-        for (int part = 0; part < parts; part++) {
-            Map<String, Double> measured = parse(processes.run("load", command(workload, part, requests), SECONDS_MAX));
-            secondsOfRequest += 1 / measured.getOrDefault(Series.PER_SECOND, 0.0) / parts;
+        long requests = requestsMax;
+        double seconds = 0;
+        for (String command : workload.commands()) {
+            Map<String, Double> measured =
+                    send(workload, command, requests, figures.isEmpty() ? secondsMax : SECONDS_MAX);
+            requests = measured.getOrDefault(ClosedLoop.REQUESTS, 0.0).longValue();
+            seconds += requests / measured.getOrDefault(Series.PER_SECOND, 0.0);
             measured.forEach((name, value) -> figures.merge(name, value, Math::max));
         }
-        figures.put(Series.PER_SECOND, 1 / secondsOfRequest);
-        figures.put(CPU_MICROS, (server.cpuMicros() - before) / requests / parts);
-        rates.put(workload, 1 / secondsOfRequest);
+        double all = (double) requests * workload.commands().size();
+        figures.put(Series.PER_SECOND, all / seconds);
+        figures.put(CPU_MICROS, (server.cpuMicros() - before) / all);
         return figures;
     }
 
-    private List<String> command(RedisWorkload workload, int part, int requests) {
-        if (workload.isBullMq()) {
-            return Stream.concat(bullMq.stream(), Stream.of("" + server.port(), "" + requests))
-                    .toList();
+    private Map<String, Double> send(RedisWorkload workload, String command, long requests, double seconds) {
+        List<String> words = List.of(
+                command.replace("VALUE", "v".repeat(KeySpace.VALUE_BYTES)).split(" ", -1));
+        try {
+            return new ClosedLoop(words, workload.pipeline(), keys * workload.spread())
+                    .run(server.port(), workload.clients(), requests, seconds);
+        } catch (IOException | UncheckedIOException e) {
+            throw new Failure("Cannot run '" + workload.title() + "': " + e.getMessage(), e);
         }
-        String words = workload.commands()
-                .get(part)
-                .replace("#", "__rand_int__")
-                .replace("VALUE", "v".repeat(KeySpace.VALUE_BYTES));
-        return List.of(("redis-benchmark --csv -h 127.0.0.1 -p " + server.port() + " -c " + workload.clients() + " -P "
-                        + workload.pipeline() + " -r " + keys * workload.spread() + " -n " + requests + " " + words)
-                .split(" ", -1));
     }
 
-    /** Parses the last line: test, requests a second, then the mean, minimum, p50, p95, p99 and maximum in ms. */
+    /** Parses BullMQ's last line: name, requests a second, then the mean, minimum, p50, p95, p99 and maximum in ms. */
     static Map<String, Double> parse(List<String> lines) {
         String[] fields = lines.isEmpty() ? new String[0] : lines.getLast().split(LINE_END, -1);
         try {
@@ -88,7 +103,7 @@ final class RedisLoad {
             figures.put(SLOWEST_MICROS, 1e3 * Double.parseDouble(fields[8]));
             return figures;
         } catch (ArrayIndexOutOfBoundsException | NumberFormatException e) {
-            throw new Failure("redis-benchmark gave no result: " + String.join(" | ", lines), e);
+            throw new Failure("BullMQ gave no result: " + String.join(" | ", lines), e);
         }
     }
 }

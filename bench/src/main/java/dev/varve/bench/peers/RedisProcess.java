@@ -36,7 +36,7 @@ final class RedisProcess implements AutoCloseable {
     }
 
     /**
-     * Starts a server with an empty store, and waits until the store is open.
+     * Starts a server with an empty store, and waits until it is ready.
      *
      * @param name the name of its directory and of its log
      */
@@ -47,6 +47,12 @@ final class RedisProcess implements AutoCloseable {
         command = launch.command(name, port);
         process = processes.start(name, command);
         await(":", "EXISTS", "k");
+        int http = command.indexOf("--http");
+        if (http >= 0) { // Varve answers while it still warms up.
+            try (ServerStarter starter = new ServerStarter(processes, Duration.ofNanos(START_NANOS))) {
+                starter.await(name, () -> starter.answers("http://" + command.get(http + 1) + "/readyz"));
+            }
+        }
     }
 
     /** Repeats a command until its reply starts with the given text. */

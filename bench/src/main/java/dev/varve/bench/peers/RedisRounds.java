@@ -33,7 +33,7 @@ final class RedisRounds implements AutoCloseable {
     }
 
     /**
-     * Starts a server, fills it, and warms it up. The warm-up also tells how many requests each workload needs.
+     * Starts a server, fills it, and warms it up.
      *
      * @param title the title of its column
      */

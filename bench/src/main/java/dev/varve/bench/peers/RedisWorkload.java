@@ -27,20 +27,21 @@ record RedisWorkload(
 
     static final List<RedisWorkload> STRINGS = List.of(
             strings("SET, 1 client", 1, 1, "SET s:# VALUE", 1.0),
-            strings("SET, 64 clients", 64, 1, "SET s:# VALUE", 1.1),
-            strings("SET, 256 clients", 256, 1, "SET s:# VALUE", 1.1),
-            strings("SET, 16 pipelined", 64, 16, "SET s:# VALUE", 1.3),
-            strings("SET EX, 64 clients", 64, 1, "SET e:# VALUE EX 3600", 1.1),
-            strings("SET EX, 16 pipelined", 64, 16, "SET e:# VALUE EX 3600", 1.1),
-            strings("INCR, 64 clients", 64, 1, "INCR n:#", 1.0),
+            strings("SET, 64 clients", 64, 1, "SET s:# VALUE", 1.0),
+            strings("SET, 256 clients", 256, 1, "SET s:# VALUE", 1.0),
+            strings("SET, 16 pipelined", 64, 16, "SET s:# VALUE", 1.4),
+            strings("SET EX, 64 clients", 64, 1, "SET e:# VALUE EX 3600", 0.95),
+            strings("SET EX, 16 pipelined", 64, 16, "SET e:# VALUE EX 3600", 1.2),
+            strings("INCR, 64 clients", 64, 1, "INCR n:#", 0.8),
+            strings("INCR over many keys, 16 pipelined", 64, 16, "INCR n:#", 0.7),
             strings("INCR of one key, 16 pipelined", 64, 16, "INCR n", 1.0),
             strings("GET, 1 client", 1, 1, "GET s:#", 1.0),
             strings("GET, 64 clients", 64, 1, "GET s:#", 1.0),
             strings("GET, 16 pipelined", 64, 16, "GET s:#", 1.0),
-            strings("MGET of 10, 64 clients", 64, 1, "MGET" + " s:#".repeat(10), 1.0));
+            strings("MGET of 10, 64 clients", 64, 1, "MGET" + " s:#".repeat(10), 0.8));
 
     static final List<RedisWorkload> COLLECTIONS = List.of(
-            collection("HSET", 1, "HSET hash f:# VALUE"),
+            new RedisWorkload("HSET", 64, 1, 1, List.of("HSET hash f:# VALUE"), 0.8, 1.5),
             collection("SADD", 1, "SADD set m:#"),
             collection("LPUSH with RPOP", 1, "LPUSH list VALUE", "RPOP list"),
             collection("XADD", 1, "XADD stream * f VALUE"),

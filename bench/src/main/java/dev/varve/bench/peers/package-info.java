@@ -7,9 +7,10 @@
  * another, so that other load on the machine affects all of them. The report compares them by their ratios within a
  * round. {@link dev.varve.bench.harness.Results} computes the medians.
  *
- * <p>{@link dev.varve.bench.peers.RedisBench} compares servers by Redis clients.
+ * <p>{@link dev.varve.bench.peers.RedisBench} compares servers by Redis clients, which a
+ * {@link dev.varve.bench.peers.ClosedLoop} plays.
  *
- * <p>The load generators are C programs, because they share the processors with the servers:
+ * <p>The other load generators are C programs, because they share the processors with the servers:
  * {@link dev.varve.bench.peers.Wrk} for HTTP/1.1 and {@link dev.varve.bench.peers.H2load} for gRPC.
  */
 @NullMarked
