@@ -148,6 +148,7 @@ final class BlockedClient implements Waiter {
         } else if (!isNil(reply)) {
             end();
             connection.send(withKey(answeredByTry()), reply.length, out -> out.encoded(reply));
+            invalidateReply();
         } else if (ifEmpty != null) {
             ifEmpty.run();
         } else if (!hangsUp()) {
@@ -258,6 +259,15 @@ final class BlockedClient implements Waiter {
         if (!ended) {
             end();
             connection.send(withKey(answered()), REPLY_BYTES, reply);
+            invalidateReply();
+        }
+    }
+
+    private void invalidateReply() {
+        TrackingClient tracking = connection.tracking();
+        if (tracking != null && command.has(RedisCommand.Flag.READ_ONLY)) {
+            tracking.readUntracked(demand.keys());
+            connection.flush();
         }
     }
 

@@ -256,6 +256,12 @@ final class TrackingClient implements Tracking.Cache {
         }
     }
 
+    /** Called after the reply of a blocking read. Its keys were not tracked, so the client must not keep the reply. */
+    void readUntracked(List<byte[]> keys) {
+        keys.forEach(key -> hold(key, 0, answered + unanswered.size()));
+        sendHeld();
+    }
+
     /** Called after each command. An exception lasts for the next command or transaction. */
     void dispatched(RespCommand command) {
         isException &= connection.queue().isOpen() || command.name().equals("client");

@@ -223,6 +223,18 @@ class TrackingTest extends WaitingFixture {
     }
 
     @Test
+    void theReplyOfABlockingReadIsInvalidatedAtOnce() throws Exception {
+        RedisSocket client = tracking(connect(), "");
+        call(other, "XADD s 1-1 a 1");
+
+        assertThat(call(client, "XREAD BLOCK 1 STREAMS s 0")).contains("1-1");
+        assertThat(call(client, "PING")).isEqualTo(invalidation("s"));
+        assertThat(next(client)).isEqualTo("+PONG");
+        assertThat(call(client, "XREAD BLOCK 1 STREAMS s $")).isEqualTo("_");
+        assertThat(next(client)).isEqualTo(invalidation("s"));
+    }
+
+    @Test
     void aKeyThatIsTooLongTakesNoRoomInTheTable() throws Exception {
         RedisSocket modest = tracking(connectAs("modest", "{'read':''}"), "");
         RedisSocket greedy = tracking(connectAs("greedy", "{'read':''}"), "");
