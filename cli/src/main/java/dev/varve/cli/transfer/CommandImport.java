@@ -22,7 +22,7 @@ final class CommandImport {
 
     private static final String UNFINISHED = "The move is not finished: the target has the source's data up to some"
             + " point, and they do not expire. The same command continues there. With --restart it copies everything"
-            + " again, and with --finish it keeps what is there.";
+            + " again, which also passes a command that Varve can never apply. With --finish it keeps what is there.";
 
     private final Console console;
     private final ConnectionOptions connection;
@@ -113,7 +113,8 @@ final class CommandImport {
         following.stop();
         display.say(
                 "Applying all that Redis has now, and then setting the deadlines. To leave the move unfinished: kill"
-                        + " -KILL " + ProcessHandle.current().pid());
+                        + " -KILL " + ProcessHandle.current().pid()
+                        + ". If Redis is lost, do that, and repeat the command with --finish.");
         Runtime.getRuntime().halt(exitCode.join());
     }
 

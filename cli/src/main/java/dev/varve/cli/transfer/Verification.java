@@ -184,7 +184,10 @@ final class Verification {
                     + counts.entrySet().stream()
                             .map(count -> count.getKey().text() + ": " + count.getValue())
                             .collect(Collectors.joining(", ", " (", ").")));
-            lines.add("If programs were writing, stop them and repeat this. --mirror makes Varve equal to Redis.");
+            lines.add(
+                    move.varve().isRestricted()
+                            ? "A key that this user may not read counts as missing. Use --match, or another user."
+                            : "If programs were writing, stop them and repeat this. --mirror makes Varve equal to Redis.");
         }
         return lines.stream().map(Printable::line).toList();
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
 import dev.varve.cli.ExitCode;
+import dev.varve.protocol.QuotaList;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
@@ -20,6 +21,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
 /** {@code varve import --follow} into one server. */
 @Tag("proof")
@@ -215,6 +217,31 @@ class FollowTest extends FollowFixture {
         assertThat(stored()).isEmpty();
     }
 
+    @Test
+    @Timeout(300)
+    void aQuotaThatEvictsTheKeysOfAMoveStopsIt() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        String source = as("", redis);
+        shell.environment.put("VARVE_URL", url(server));
+        succeed("quota set @redis-db/1/ --max 1MiB --when-full evict");
+        assertThat(new Import(source, "--all-databases").ends(ExitCode.FAILED))
+                .contains("The quota of '@redis-db/1/' evicts", "repeat the import, and");
+
+        Import moving = new Import(source).following();
+        succeed("quota set cache: --max 1MiB --when-full evict");
+        eval(redis, "for i = 1, 14 do redis.call('SETRANGE', 'cache:' .. i, 100000, 'x') end");
+        catchUp(redis, "");
+        do { // The list shows an eviction a moment after its write.
+            succeed("quota list -o json");
+        } while (QuotaList.parse(shell.out()).quotas().getLast().evictedKeys() == 0);
+        moving.stop();
+        assertThat(moving.ends(ExitCode.FAILED)).contains("The quota of 'cache:' evicts", "with --restart");
+
+        succeed("quota remove cache:");
+        new Import(source, "--restart").following().finish();
+        assertSame(redis, "DBSIZE");
+    }
+
     /** No ping comes that would show the loss first. */
     @Test
     void anImportThatHasLostItsPositionDeletesNothingAndReportsNoSuccess() throws Exception {
@@ -230,7 +257,7 @@ class FollowTest extends FollowFixture {
         catchUp(redis, "");
         run(ExitCode.OK, "del", "--prefix", "@redis-db/move/", "--yes");
         ending.stop();
-        assertThat(ending.ends(ExitCode.FAILED)).contains("has changed").doesNotContain("The move is finished");
+        assertThat(ending.ends(ExitCode.FAILED)).contains("has changed").doesNotContain("The move is");
     }
 
     @Test

@@ -151,7 +151,7 @@ public final class ServerCheck {
                     WARNING,
                     "Redis evicts keys beyond " + Wording.size(info.number("maxmemory")) + " (" + policy
                             + "). Varve evicts only under a prefix with a quota, so a cache could fill its disk.",
-                    "Run 'varve quota set PREFIX --max SIZE --when-full evict' for the keys of the cache.");
+                    "After the switch, run 'varve quota set PREFIX --max SIZE --when-full evict' for the cache.");
         }
         if (info.number("connected_clients") > CONNECTIONS) {
             add(

@@ -116,9 +116,9 @@ final class Follower implements AutoCloseable {
         if (link.hasSnapshot() || position == null) {
             if (position != null) {
                 move.display()
-                        .say(info.address() + " no longer has the next commands, so the copy starts again. If"
-                                + " Redis was not restarted, raise its repl-backlog-size and its client-output-buffer-limit"
-                                + " for replicas.");
+                        .say(info.address() + " no longer has the next commands, so the copy starts again, and the"
+                                + " former one is deleted. If Redis was not restarted, raise its repl-backlog-size and"
+                                + " its client-output-buffer-limit for replicas.");
             }
             copying.lock();
             copy(replay, link, info);

@@ -1,5 +1,6 @@
 package dev.varve.transfer.follow;
 
+import dev.varve.transfer.Wording;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisSource;
 import java.io.IOException;
@@ -45,7 +46,7 @@ public final class Following {
             if (masters.slots().size() > 1) {
                 move.display()
                         .say("This is a Redis Cluster. Import follows its "
-                                + masters.slots().size() + " masters.");
+                                + Wording.count(masters.slots().size(), "master") + ".");
             }
             follow(masters);
             try {

@@ -110,7 +110,7 @@ public final class Move {
      * Decides how to go on, and changes no key of the scope. Returns false if only the last step remains.
      *
      * @param source names the source, without blanks
-     * @throws TransferException if the scope has keys that may not be deleted
+     * @throws TransferException if the scope has keys that may not be deleted, or a quota that evicts
      */
     synchronized boolean begin(String source, List<Slots> masters) {
         origin = source;
@@ -124,6 +124,11 @@ public final class Move {
         if (isOwn && isFinishing && !options.restarts) {
             reached.putAll(stored);
             return false;
+        }
+        Caches caches = Caches.in(scope, target);
+        caches.requireNone(isOwn);
+        if (!caches.isComplete()) {
+            display.say("This user cannot see all quotas. Make sure that none evicts keys of this import.");
         }
         if (!isOwn || isFinishing) { // Programs may use these keys.
             requireReplaceable();
@@ -150,7 +155,8 @@ public final class Move {
             throw new TransferException("The target has " + Wording.count(keys, "key") + " where this import writes."
                     + " Commands such as INCR need an exact copy, so nothing was imported. Add "
                     + (options.mirrors ? "--yes" : "--mirror --yes")
-                    + " to delete these keys first, or choose an unused --prefix.");
+                    + " to delete these keys first, or choose an unused --prefix. If a move has finished already,"
+                    + " these are your live data.");
         }
     }
 
@@ -181,7 +187,8 @@ public final class Move {
         return UnfinishedMoves.of(target.client(), target.outage()).without(scope);
     }
 
-    static TransferException positionHasChanged() {
+    TransferException positionHasChanged() {
+        isUnfinished = false; // Another import may have finished it.
         return new TransferException("The position of the move, below " + STATE_PREFIX + ", has changed. Another import"
                 + " writes the same keys, or the target was flushed or restored. Run one import.");
     }
@@ -258,7 +265,7 @@ public final class Move {
         return batch;
     }
 
-    private static void require(boolean hasItsPosition) {
+    private void require(boolean hasItsPosition) {
         if (!hasItsPosition) {
             throw positionHasChanged();
         }
@@ -301,6 +308,9 @@ public final class Move {
 
     /** Takes the last step, if the target still has the positions that were {@link #reached}. */
     synchronized void finish() {
+        if (reached.values().stream().noneMatch(at -> at.history().equals(Position.FINISHING))) {
+            Caches.in(scope, target).requireNoEviction();
+        }
         finish(reached);
     }
 

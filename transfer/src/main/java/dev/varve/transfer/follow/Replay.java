@@ -306,9 +306,9 @@ final class Replay implements AutoCloseable {
         }
     }
 
-    private static void requireSuccess(@Nullable Object reply) {
+    private void requireSuccess(@Nullable Object reply) {
         if (!(reply instanceof Long result && result == 0)) {
-            throw Move.positionHasChanged();
+            throw move.positionHasChanged();
         }
     }
 
@@ -346,7 +346,8 @@ final class Replay implements AutoCloseable {
             }
             case "SWAPDB" -> {
                 if (scope.has(number(command, 1)) || scope.has(number(command, 2))) {
-                    throw new TransferException("Varve does not have the command SWAPDB.");
+                    throw new TransferException(
+                            "Varve does not have the command SWAPDB. Stop the program that sends it.");
                 }
             }
             default -> changeLibraries(command);

@@ -94,6 +94,12 @@ public record Scope(KeyMapping mapping, int onlyDatabase) implements RdbSource.P
         return databases().stream().flatMap(each -> ranges(each).stream()).toList();
     }
 
+    boolean overlaps(RangeQuery other) {
+        return ranges().stream()
+                .anyMatch(own -> Arrays.compareUnsigned(own.start(), other.end()) <= 0
+                        && Arrays.compareUnsigned(other.start(), own.end()) <= 0);
+    }
+
     /** Returns the keys of the target for a database of the source. */
     List<RangeQuery> ranges(int database) {
         byte[] prefix = mapping.key(database, new byte[0]);

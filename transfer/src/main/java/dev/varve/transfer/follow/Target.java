@@ -45,7 +45,7 @@ record Target(VarveClient client, Port.Opener opener, Outage outage) {
         return request(server -> server.countWithTypes(range));
     }
 
-    private <T> T request(Function<VarveClient, T> request) {
+    <T> T request(Function<VarveClient, T> request) {
         while (true) {
             try {
                 T answer = request.apply(client);

@@ -10,7 +10,6 @@ import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.TransferException;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -70,15 +69,10 @@ public final class UnfinishedMoves {
     /** Throws a {@link TransferException} if a move has keys in one of the ranges. */
     public void requireNoneIn(List<RangeQuery> ranges) {
         for (Scope scope : byIdentity.values()) {
-            if (scope.ranges().stream().anyMatch(own -> ranges.stream().anyMatch(other -> overlap(own, other)))) {
+            if (ranges.stream().anyMatch(scope::overlaps)) {
                 throw new TransferException("An unfinished move writes the same keys, so nothing was imported. End"
                         + " its import with Ctrl-C. If that does not run, finish it with " + command(scope) + ".");
             }
         }
-    }
-
-    private static boolean overlap(RangeQuery one, RangeQuery other) {
-        return Arrays.compareUnsigned(one.start(), other.end()) <= 0
-                && Arrays.compareUnsigned(other.start(), one.end()) <= 0;
     }
 }

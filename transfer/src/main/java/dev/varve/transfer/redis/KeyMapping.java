@@ -2,6 +2,7 @@ package dev.varve.transfer.redis;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import dev.varve.client.Keys;
 import dev.varve.redis.Database;
 import dev.varve.transfer.Prefix;
 import org.jspecify.annotations.Nullable;
@@ -27,7 +28,7 @@ public record KeyMapping(byte[] prefix, boolean allDatabases) {
         }
         if (allDatabases && database == 0 && isOfOtherDatabase(key(0, name))) {
             return "Database 0 has a key that begins with " + Database.PREFIX
-                    + ", which could replace a key of another database. Rename it in Redis.";
+                    + ", which could replace a key of another database. Rename " + Keys.show(name) + " in Redis.";
         }
         return null;
     }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.client.CollectionPart;
+import dev.varve.client.Keys;
 import dev.varve.protocol.ItemsJson;
 import dev.varve.protocol.ParameterText;
 import dev.varve.redis.Database;
@@ -251,7 +252,7 @@ public final class RedisSource implements Source {
     public List<String> remarks() {
         if (cluster != null) {
             return List.of("This is a Redis Cluster. Import reads its "
-                    + cluster.masters().size() + " masters.");
+                    + Wording.count(cluster.masters().size(), "master") + ".");
         }
         if (!allDatabases) {
             return info.otherDatabases();
@@ -438,7 +439,7 @@ public final class RedisSource implements Source {
         }
         if (allDatabases && info.address().database() == 0 && new String(key, ISO_8859_1).startsWith(Database.PREFIX)) {
             return "Database 0 has a key that begins with " + Database.PREFIX
-                    + ", which could replace a key of another database. Rename it in Redis.";
+                    + ", which could replace a key of another database. Rename " + Keys.show(name) + " in Redis.";
         }
         return null;
     }
