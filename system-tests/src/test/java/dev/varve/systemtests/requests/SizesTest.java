@@ -253,7 +253,11 @@ class SizesTest {
     void theLongestKeysAndLongerOnes() throws Exception {
         forRows(SizesTest::namesKeys, (row, wire, what) -> {
             Answer longest = exchange(wire, row, withKeyOf(KEY_BYTES_MAX), what);
-            assertThat(longest.toString()).as(what).doesNotContain("limit");
+            if (row.line().startsWith("PUT /v1/quotas")) {
+                assertThat(longest.toString()).as(what).contains("the limit is 256");
+            } else {
+                assertThat(longest.toString()).as(what).doesNotContain("limit");
+            }
         });
         forRows(
                 row -> row.has("<") && !row.isRedis(),
