@@ -1,6 +1,5 @@
 package dev.varve.transfer.follow;
 
-import dev.varve.transfer.Wording;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisSource;
 import java.io.IOException;
@@ -46,7 +45,7 @@ public final class Following {
             if (masters.slots().size() > 1) {
                 move.display()
                         .say("This is a Redis Cluster. Import follows its "
-                                + Wording.count(masters.slots().size(), "master") + ".");
+                                + masters.slots().size() + " masters.");
             }
             follow(masters);
             try {

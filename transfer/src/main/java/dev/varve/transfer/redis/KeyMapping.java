@@ -2,7 +2,6 @@ package dev.varve.transfer.redis;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.varve.client.Keys;
 import dev.varve.redis.Database;
 import dev.varve.transfer.Prefix;
 import org.jspecify.annotations.Nullable;
@@ -13,6 +12,10 @@ import org.jspecify.annotations.Nullable;
  * @param allDatabases whether each database keeps its number. Otherwise the keys go into database 0
  */
 public record KeyMapping(byte[] prefix, boolean allDatabases) {
+
+    static final String LOOKS_LIKE_OTHER_DATABASE = "Database 0 has a key that begins with " + Database.PREFIX
+            + ", which could replace a key of another database. Find it with 'redis-cli --scan --pattern "
+            + Database.PREFIX + "\\*', and rename it.";
 
     public byte[] key(int database, byte[] name) {
         byte[] key = prefix.length == 0 ? name : Prefix.add(prefix, name);
@@ -27,8 +30,7 @@ public record KeyMapping(byte[] prefix, boolean allDatabases) {
             return "Redis has an empty key, which Varve does not take.";
         }
         if (allDatabases && database == 0 && isOfOtherDatabase(key(0, name))) {
-            return "Database 0 has a key that begins with " + Database.PREFIX
-                    + ", which could replace a key of another database. Rename " + Keys.show(name) + " in Redis.";
+            return LOOKS_LIKE_OTHER_DATABASE;
         }
         return null;
     }

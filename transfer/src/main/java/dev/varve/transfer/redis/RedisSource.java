@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.client.CollectionPart;
-import dev.varve.client.Keys;
 import dev.varve.protocol.ItemsJson;
 import dev.varve.protocol.ParameterText;
 import dev.varve.redis.Database;
@@ -438,8 +437,7 @@ public final class RedisSource implements Source {
             return "Redis has an empty key, which Varve does not take.";
         }
         if (allDatabases && info.address().database() == 0 && new String(key, ISO_8859_1).startsWith(Database.PREFIX)) {
-            return "Database 0 has a key that begins with " + Database.PREFIX
-                    + ", which could replace a key of another database. Rename " + Keys.show(name) + " in Redis.";
+            return KeyMapping.LOOKS_LIKE_OTHER_DATABASE;
         }
         return null;
     }
