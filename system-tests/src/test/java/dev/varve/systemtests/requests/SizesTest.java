@@ -75,7 +75,7 @@ class SizesTest {
 
     /** What an error about a size must name: the option, or the limit if there is no option. */
     private static final Pattern NAMES_LIMIT = Pattern.compile(
-            "(?s).*(--[a-z]+|limit is \\d|(at most|more than|longer than|exceeds) \\d|\\d characters).*");
+            "(?s).*(--[a-z]+|limit is \\d|(at most|more than|longer than|exceeds|size from) \\d|\\d characters).*");
 
     private static final Pattern ABOUT_SIZE =
             Pattern.compile("(?s).*(bytes|limit|(?<!max)memory|too large|too long|too many).*");
