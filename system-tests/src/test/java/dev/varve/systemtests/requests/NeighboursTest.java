@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -21,6 +22,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.FutureTask;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -43,6 +45,10 @@ import org.junit.jupiter.api.io.TempDir;
 class NeighboursTest {
 
     private static final int CONNECTIONS = 200;
+
+    /** The greedy user may wait long behind its own writes. The server would close a neighbour that idles meanwhile. */
+    private static final Duration IDLE_MAX = Duration.ofSeconds(15);
+
     private static final int STEP = Integer.getInteger("varve.neighbours.step", 1);
     private static final Pattern ONLY = Pattern.compile(System.getProperty("varve.neighbours.only", ""));
 
@@ -191,7 +197,7 @@ class NeighboursTest {
         }
     }
 
-    private void beside(Form form) throws IOException {
+    private void beside(Form form) throws Exception {
         Row row = form.row();
         boolean needsAll = List.of(Need.ALL_KEYS, Need.BACKUP, Need.ADMIN).contains(row.need());
         boolean keysStay = !row.isFor("flushdb") && !row.isFor("flushall");
@@ -221,7 +227,12 @@ class NeighboursTest {
                 reader.send(requests);
                 crowd.send();
                 neighbour.work(keysStay);
-                requireLegal(form, reader);
+                FutureTask<Boolean> reading = new FutureTask<>(() -> requireLegal(form, reader), true);
+                Thread thread = Thread.ofPlatform().start(reading);
+                while (!thread.join(IDLE_MAX)) {
+                    neighbour.work(keysStay);
+                }
+                reading.get();
                 if (row.subscribes() || row.isFor("GET /v1/watch")) {
                     flood(row, neighbour);
                 }
