@@ -89,6 +89,11 @@ public final class KeyValueService {
         return level(Replica::freeLevel);
     }
 
+    /** See {@link Replica#levelDue}. */
+    public int levelDue() {
+        return level(Replica::levelDue);
+    }
+
     private int level(ToIntFunction<Replica> level) {
         try {
             return level.applyAsInt(served.replica());

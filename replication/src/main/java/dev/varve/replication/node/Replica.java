@@ -70,6 +70,11 @@ public interface Replica {
         return level();
     }
 
+    /** Returns the level that the data have after any next write. A new store gets its level with its first one. */
+    default int levelDue() {
+        return level();
+    }
+
     /**
      * Ensures that the cluster may write the formats of a level. Call it before submitting a command that needs them.
      * Never blocks.

@@ -106,8 +106,12 @@ public final class StandaloneStore implements ServedStore, Replica {
 
     @Override
     public int freeLevel() {
-        return Math.max(
-                Math.max(level(), sequencer.levelDue()), Math.min(profile.maxLevel(), ClusterLevel.TRANSACTIONS));
+        return Math.max(level(), Math.min(profile.maxLevel(), ClusterLevel.TRANSACTIONS));
+    }
+
+    @Override
+    public int levelDue() {
+        return Math.max(level(), sequencer.levelDue());
     }
 
     private StoreException forbidden(int level) {

@@ -136,7 +136,7 @@ final class Configuration {
     static void handle(RespConnection connection, Request request, Arguments arguments) {
         EventSetting wanted = arguments.is(1, "SET") ? wantedEvents(connection, arguments) : null;
         // A value that version 0.3 accepts must not raise the level, so it changes nothing until the cluster has that.
-        if (wanted == null || (wanted.isBasic() && connection.server().keys().freeLevel() < ClusterLevel.MORE_REDIS)) {
+        if (wanted == null || (wanted.isBasic() && connection.server().keys().levelDue() < ClusterLevel.MORE_REDIS)) {
             connection.plans().run(request, config(connection, arguments));
             return;
         }
