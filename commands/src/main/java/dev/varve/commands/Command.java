@@ -86,6 +86,11 @@ public record Command(
         return new Command(conditions, changes, operations, onFailure, resultBytesMax, request, other, users, waits);
     }
 
+    /** Returns this command with other changes, and without operations. */
+    Command withOnly(WriteBatch plain) {
+        return new Command(conditions, plain, List.of(), onFailure, resultBytesMax, request, sender, users, observer);
+    }
+
     /** Returns this command with a further limit for its results. */
     public Command returningAtMost(int bytes) {
         return bytes >= resultBytesMax
@@ -185,7 +190,9 @@ public record Command(
 
     /** Returns the results for which {@link #counters} stand; none if they do not tell all results. */
     public List<Result> results(long[] counters) {
-        if (operations.isEmpty() || onFailure != OnFailure.ABORT || counters.length != increments()) {
+        if (ExpiringPuts.areAllOf(this)) {
+            return ExpiringPuts.results(this);
+        } else if (operations.isEmpty() || onFailure != OnFailure.ABORT || counters.length != increments()) {
             return List.of();
         }
         List<Result> results = new ArrayList<>(operations.size());

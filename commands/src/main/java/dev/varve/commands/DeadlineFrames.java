@@ -4,11 +4,13 @@ import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.events.KeyEvent;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The {@linkplain DeadlineRow deadline rows} that one write adds and deletes, and the keys that it lets expire. */
 final class DeadlineFrames {
@@ -20,6 +22,7 @@ final class DeadlineFrames {
     private final List<byte[]> newRows = new ArrayList<>(0);
     private long earliestMicros = Long.MAX_VALUE;
     private long expiredBytes;
+    private @Nullable SweptTime swept;
 
     /** Gives a key another deadline. 0 stands for none. */
     void move(byte[] key, long formerMicros, long deadlineMicros) {
@@ -32,9 +35,12 @@ final class DeadlineFrames {
         }
     }
 
-    /** Deletes a key whose deadline has passed, and its deadline row. */
-    void expire(byte[] key, long deadlineMicros) {
+    /** Deletes a key whose deadline has passed, and its deadline row if it has one. */
+    void expire(byte[] key, long deadlineMicros, boolean hasRow) {
         expiredRows.add(DeadlineRow.of(deadlineMicros, key));
+        if (hasRow) {
+            oldRows.add(expiredRows.getLast());
+        }
         expiredBytes += 2L * (StoreOptions.CHANGE_BYTES + Long.BYTES + key.length);
     }
 
@@ -43,9 +49,13 @@ final class DeadlineFrames {
         oldRows.add(row);
     }
 
-    /** Returns whether the write deletes rows of keys that do not expire. It may then change no key. */
-    boolean deletesRows() {
-        return !oldRows.isEmpty();
+    void note(SweptTime time) {
+        swept = time;
+    }
+
+    /** Returns whether there is something to write even if no key changes. */
+    boolean changesRows() {
+        return !oldRows.isEmpty() || swept != null;
     }
 
     /** Returns how many keys expire. */
@@ -78,9 +88,11 @@ final class DeadlineFrames {
                 frames.add(FrameKind.MESSAGE, false, Frames.EVENTS, key, event);
             }
         }
-        expiredRows.forEach(row -> add(frames, FrameKind.DELETE, row));
         oldRows.forEach(row -> add(frames, FrameKind.DELETE, row));
         newRows.forEach(row -> add(frames, FrameKind.PUT, row));
+        if (swept != null) {
+            swept.addTo(frames);
+        }
         return frames;
     }
 

@@ -1,6 +1,7 @@
 package dev.varve.commands;
 
 import dev.varve.storage.StoreException;
+import dev.varve.storage.format.DeadlineRow;
 import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -58,7 +59,7 @@ final class DeadlineSweep {
     /** The cluster time up to which the savings for a quiet store are spent. */
     private long spentToMicros;
 
-    /** The keys with a deadline that the last complete pass has found, or -1. */
+    /** The keys with a row that the last complete pass has found, and about those with an indexed deadline; or -1. */
     private volatile long keys = -1;
 
     DeadlineSweep(StateReader state) {
@@ -105,16 +106,17 @@ final class DeadlineSweep {
             workMicros = 0;
             found = false;
         }
-        List<byte[]> rows = state.noteKeys(from, DeadlineRow.END, rowsMax);
+        List<byte[]> rows = state.noteKeys(from, DeadlineRow.end(), rowsMax);
         List<byte[]> ofNoKey = rows.stream().filter(this::isStale).toList();
         List<byte[]> stale = ofNoKey.stream().filter(row -> !isForFields(row)).toList();
         counted += rows.size() - ofNoKey.size();
+        long indexedKeys = rows.size() < rowsMax ? state.indexedKeyCount() : 0;
         long now = state.clusterMicros();
         workMicros += now - begin;
         found |= !stale.isEmpty();
         if (rows.size() < rowsMax) {
             from = null;
-            keys = counted;
+            keys = counted + indexedKeys;
             restsToMicros = found ? 0 : now + Math.min(REST_MICROS_MAX, REST_FACTOR * workMicros);
         } else {
             from = DeadlineRow.after(rows.getLast());

@@ -5,6 +5,7 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
+import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -35,6 +36,9 @@ final class Decider {
 
     /** See {@link WriteSequencer#ended}, which adds to this queue without the lock. */
     private final Queue<PendingCommand> completions;
+
+    /** The pending writes with deadlines that no later one undercuts. So the first has the earliest deadline. */
+    private final ArrayDeque<PendingCommand> expiring = new ArrayDeque<>();
 
     private long lastSequence;
 
@@ -78,6 +82,8 @@ final class Decider {
         expiryTimeMicros = 0;
         expiryTimeWrite = null;
         lastWrite = null;
+        expiring.clear();
+        reportExpiring();
     }
 
     @Nullable
@@ -323,6 +329,9 @@ final class Decider {
         users.proposed(pending);
         effects.write().submit();
         lastWrite = pending.ended ? lastWrite : pending;
+        if (effects.earliestMicros() != Long.MAX_VALUE && pending.failure == null) {
+            noteExpiring(pending);
+        }
         if (pending.claims != null || pending.keepsKeys()) {
             return; // It keeps all its keys until it has ended, so no run can depend on it.
         }
@@ -334,6 +343,22 @@ final class Decider {
         waiting.dequeue(pending);
     }
 
+    private void noteExpiring(PendingCommand write) {
+        long micros = write.effects().earliestMicros();
+        while (!expiring.isEmpty() && expiring.getLast().effects().earliestMicros() >= micros) {
+            expiring.removeLast();
+        }
+        expiring.add(write);
+        reportExpiring();
+    }
+
+    private void reportExpiring() {
+        expiry.pending(
+                expiring.isEmpty()
+                        ? Long.MAX_VALUE
+                        : expiring.getFirst().effects().earliestMicros());
+    }
+
     /** Removes an ended write from the overlay, answers its followers and wakes the commands that waited for it. */
     private void release(PendingCommand write) {
         overlay.forget(write);
@@ -341,6 +366,10 @@ final class Decider {
         users.ended(write);
         admission.leave(write);
         write.released = true;
+        while (!expiring.isEmpty() && expiring.getFirst().released) {
+            expiring.remove();
+            reportExpiring();
+        }
         if (write.failure != null) {
             write.decided(write.effects().ended());
             failedWrites += write.inOverlay ? 1 : 0;

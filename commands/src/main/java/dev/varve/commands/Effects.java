@@ -2,6 +2,7 @@ package dev.varve.commands;
 
 import dev.varve.commands.collections.RowChanges;
 import dev.varve.commands.operations.Result;
+import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.WriteBatch;
 import java.util.List;
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param note the row that remembers the request, or null if the command has no name
  * @param results the results of the operations
  * @param refusal the failed condition, if the write only remembers that; else null
- * @param earliestMicros the earliest deadline that gets a row, or the largest number
+ * @param earliestMicros the earliest deadline that gets a row or is indexed, or the largest number
  * @param expired how many keys are deleted because they have expired
  */
 record Effects(
@@ -37,7 +38,16 @@ record Effects(
             Proposer proposer,
             PreparedWrite write,
             Outcome.@Nullable ConditionFailed refusal) {
-        this(changes, Map.of(), note, proposer, write, List.of(), refusal, Long.MAX_VALUE, 0);
+        this(
+                changes,
+                Map.of(),
+                note,
+                proposer,
+                write,
+                List.of(),
+                refusal,
+                CollectionChanges.earliestIndexedMicros(changes),
+                0);
     }
 
     /** Returns the outcome of the command, whose write has this revision. */

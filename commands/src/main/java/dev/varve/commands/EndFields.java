@@ -9,6 +9,7 @@ import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Rows;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
+import dev.varve.storage.format.DeadlineRow;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

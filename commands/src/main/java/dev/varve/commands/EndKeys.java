@@ -4,6 +4,7 @@ import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.storage.Stored;
+import dev.varve.storage.format.DeadlineRow;
 import java.util.List;
 
 /**
@@ -13,8 +14,17 @@ import java.util.List;
  *
  * @param waits if false, the operation names no keys and never waits. It then skips the keys on which commands are
  *     queued, and those that are not in memory
+ * @param liveRevision {@link #STORED}, or else the rows only name strings that had these indexed deadlines at this
+ *     revision. Those that have not changed since need no lookup
  */
-record EndKeys(List<byte[]> rows, boolean waits) implements Operation {
+record EndKeys(List<byte[]> rows, boolean waits, long liveRevision) implements Operation {
+
+    private static final long STORED = -1;
+
+    /** Ends rows that are stored. */
+    EndKeys(List<byte[]> rows, boolean waits) {
+        this(rows, waits, STORED);
+    }
 
     @Override
     public List<byte[]> keys() {
@@ -37,17 +47,19 @@ record EndKeys(List<byte[]> rows, boolean waits) implements Operation {
         if (waits) {
             keys.prior().needThread();
         }
+        boolean areStored = liveRevision == STORED;
         int staying = 0;
         for (byte[] row : rows) {
             byte[] key = DeadlineRow.key(row);
             long deadline = DeadlineRow.deadlineMicros(row);
-            Stored stored = keys.isHalfFull() ? Stored.COLD : keys.prior().peek(key);
+            Stored known = areStored ? null : new Stored(0, deadline, false, 0, null);
+            Stored stored = keys.isHalfFull() ? Stored.COLD : keys.prior().peek(key, known, liveRevision);
             boolean isOwn = stored != null && stored.deadlineMicros() == deadline;
             if (stored != null && isOwn && deadline <= view.times().clusterMicros()) {
-                keys.expire(key, stored);
-            } else if (isOwn || (stored != null && stored.isCold()) || EndFields.isFor(row, stored)) {
+                keys.expire(key, stored, areStored);
+            } else if (isOwn || (stored != null && stored.isCold()) || (areStored && EndFields.isFor(row, stored))) {
                 staying++;
-            } else {
+            } else if (areStored) {
                 keys.deadlines().deleteRow(row);
             }
         }

@@ -30,7 +30,7 @@ final class Expiries {
     }
 
     /** @param head null if the key holds a string */
-    void add(byte[] key, long deadlineMicros, @Nullable Head head) {
+    void add(byte[] key, long deadlineMicros, boolean hasRow, @Nullable Head head) {
         if (!known.add(new HeldKey(key))) {
             return;
         }
@@ -38,7 +38,7 @@ final class Expiries {
                 || parts.getLast().keys.expiredBytes() + parts.getLast().rows.sizeBytes() > batchBytesMax / 2) {
             parts.add(new Part());
         }
-        parts.getLast().keys.expire(key, deadlineMicros);
+        parts.getLast().keys.expire(key, deadlineMicros, hasRow);
         if (head != null) {
             parts.getLast().rows.add(key, head);
         }

@@ -28,6 +28,9 @@ class HeldKey implements Comparable<HeldKey> {
     /** Whether {@link #last} sets the head of a collection. */
     boolean isHead;
 
+    /** Whether the deadline of {@link #last} is indexed. */
+    boolean isIndexed;
+
     /** The rows that pending writes have changed, or null if there are none. Only the overlay's own keys have them. */
     @Nullable
     PendingRows rows;

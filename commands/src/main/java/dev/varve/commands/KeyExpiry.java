@@ -5,7 +5,9 @@ import dev.varve.storage.Durability;
 import dev.varve.storage.Mutation;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.io.OwnedThread;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -17,9 +19,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Deletes keys when cluster time reaches their deadline, on the node that leads. A thread waits for the earliest
- * {@linkplain DeadlineRow deadline row}, and submits {@link EndKeys} for up to {@value #ROWS_IN_FLIGHT} rows at a time.
- * In between, it deletes the rows that the {@link DeadlineSweep} finds. The row of a hash may stand for its fields
- * instead, which {@link EndFields} deletes. Thread-safe.
+ * deadline, and submits {@link EndKeys} for a page of {@link DueKeys} at a time. In between, it deletes the
+ * {@linkplain DeadlineRow deadline rows} that the {@link DeadlineSweep} finds, and advances the {@link SweptTime}. The
+ * row of a hash may stand for its fields instead, which {@link EndFields} deletes. Thread-safe.
  */
 public final class KeyExpiry implements AutoCloseable {
 
@@ -43,6 +45,14 @@ public final class KeyExpiry implements AutoCloseable {
     /** The {@link UpcomingKeys} reach so far ahead. They are read again when a tenth of that is left. */
     private static final long AHEAD_MICROS = 250_000;
 
+    /** The {@link SweptTime} is written after so many keys of the index. A new leader looks at twice as many again. */
+    private static final int SWEPT_KEYS = 10_000;
+
+    /** The pause before another attempt to find keys in a damaged table is their age, within these bounds. */
+    private static final long UNREAD_MICROS_MIN = 10_000_000;
+
+    private static final long UNREAD_MICROS_MAX = 600_000_000;
+
     /**
      * What a leader knows of deadlines.
      *
@@ -63,11 +73,30 @@ public final class KeyExpiry implements AutoCloseable {
     /** Whether the last attempt failed, which is logged once. Used by the thread alone. */
     private boolean troubled;
 
-    /** No row has an earlier deadline, except those that the thread is looking at. */
+    /** Counts the beginnings and ends of leadership. */
+    private final AtomicInteger epoch = new AtomicInteger();
+
+    // Written by the thread alone.
+
+    /** The keys of the index that the thread has looked at since it has written the {@link SweptTime}. */
+    private int passedKeys;
+
+    /** The value for the next such write. */
+    private long sweptMicros;
+
+    /** The first deadline from which on damage may have hidden keys, and when to look there again. */
+    private volatile long unreadMicros = NEVER;
+
+    private long rereadMicros = NEVER;
+
+    /** No key has an earlier deadline, except those that the thread is looking at, and unreadable ones. */
     private final AtomicLong next = new AtomicLong();
 
     /** The deadline of the rows that the thread is looking at, or {@link #NEVER}. */
     private volatile long looksAt = NEVER;
+
+    /** No pending write has an earlier deadline. A short one may pass before the write is committed. */
+    private volatile long pendingMicros = NEVER;
 
     private volatile UpcomingKeys upcoming = new UpcomingKeys(0);
     private volatile boolean started;
@@ -105,12 +134,16 @@ public final class KeyExpiry implements AutoCloseable {
 
     /** Returns a time before which no key expires that is not deleted yet. Never blocks. */
     long earliestMicros() {
-        return started ? Math.min(Math.min(next.get(), looksAt), next.get()) : NEVER; // As in isBehind.
+        return started ? Math.min(pendingMicros, committedMicros()) : NEVER;
+    }
+
+    private long committedMicros() {
+        return Math.min(Math.min(next.get(), looksAt), next.get()); // As in isBehind.
     }
 
     /** Returns a time before which a key does not expire. Never blocks. */
     long earliestMicros(byte[] key) {
-        return Math.max(earliestMicros(), upcoming.earliestMicros(key));
+        return Math.max(earliestMicros(), Math.min(pendingMicros, upcoming.earliestMicros(key)));
     }
 
     /** Returns false if these changes replace no key that has expired and is not deleted yet. Never blocks. */
@@ -122,7 +155,7 @@ public final class KeyExpiry implements AutoCloseable {
         }
         List<Mutation> mutations = changes.mutations();
         for (int i = 0; i < mutations.size(); i++) {
-            if (!(mutations.get(i) instanceof Mutation.OfKey change) || upcoming.earliestMicros(change.key()) <= now) {
+            if (!(mutations.get(i) instanceof Mutation.OfKey change) || earliestMicros(change.key()) <= now) {
                 return true;
             }
         }
@@ -131,11 +164,13 @@ public final class KeyExpiry implements AutoCloseable {
 
     Stats stats() {
         long earliest = Math.min(looksAt == 0 ? NEVER : looksAt, next.get() == 0 ? NEVER : next.get());
+        earliest = Math.min(earliest, leads ? unreadMicros : NEVER);
         return new Stats(sweep.keys(), expired.get(), Math.max(0, state.clusterMicros() - earliest));
     }
 
     /** Called when the sequencer has begun to decide commands. */
     void begin() {
+        epoch.incrementAndGet();
         leads = true;
         upcoming = new UpcomingKeys(0); // Other leaders may have added rows.
         expect(0);
@@ -143,9 +178,15 @@ public final class KeyExpiry implements AutoCloseable {
 
     /** Called when the sequencer decides no more commands. */
     void end() {
+        epoch.incrementAndGet();
         leads = false;
         next.set(NEVER);
         thread.wake();
+    }
+
+    /** Sets the earliest deadline of the writes that are proposed and have not ended, or the largest number. */
+    void pending(long earliestMicros) {
+        pendingMicros = earliestMicros;
     }
 
     /** Called when a write is visible. */
@@ -172,12 +213,13 @@ public final class KeyExpiry implements AutoCloseable {
     private void run() {
         boolean all = true;
         while (!thread.isStopping()) {
-            long deadline = next.get();
             long now = state.clusterMicros();
+            rereadIfDue(now);
+            long deadline = next.get();
             long sweepMicros = sweeps ? sweep.dueMicros() : NEVER;
             if (deadline == NEVER) {
                 sweep.reset(leads);
-                thread.await(NEVER);
+                thread.await(unreadMicros == NEVER ? NEVER : TimeUnit.MICROSECONDS.toNanos(CHECK_MICROS));
             } else if (deadline <= now) {
                 looksAt = deadline;
                 all = endDue(deadline, !all);
@@ -190,6 +232,14 @@ public final class KeyExpiry implements AutoCloseable {
                 thread.await(
                         TimeUnit.MICROSECONDS.toNanos(Math.min(Math.min(deadline, sweepMicros) - now, CHECK_MICROS)));
             }
+        }
+    }
+
+    private void rereadIfDue(long nowMicros) {
+        if (rereadMicros <= nowMicros) {
+            expect(unreadMicros);
+            unreadMicros = NEVER;
+            rereadMicros = NEVER;
         }
     }
 
@@ -208,24 +258,25 @@ public final class KeyExpiry implements AutoCloseable {
 
     /** Deletes all keys whose deadline has passed. Returns false if some of them stay for now. */
     private boolean endDue(long first, boolean waits) {
-        byte[] now = DeadlineRow.of(state.clusterMicros() + 1);
-        byte[] from = DeadlineRow.of(first);
+        long toMicros = state.clusterMicros() + 1;
         next.compareAndSet(first, NEVER);
         try {
             lookAhead();
             boolean all = true;
-            List<byte[]> due = state.noteKeys(from, now, ROWS_IN_FLIGHT);
-            for (; !due.isEmpty() && leads; due = state.noteKeys(from, now, ROWS_IN_FLIGHT)) {
-                looksAt = DeadlineRow.deadlineMicros(due.getFirst());
-                List<byte[]> ofFields = due.stream().filter(this::warmUp).toList();
+            for (byte[] from = DeadlineRow.of(first); from != null && leads && !thread.isStopping(); ) {
+                DueKeys page = DueKeys.read(state, from, toMicros, ROWS_IN_FLIGHT, true);
+                looksAt = Math.min(page.firstMicros(), toMicros);
+                List<byte[]> ofFields = new ArrayList<>();
+                DueKeys due = page.withReadableRows(row -> warmUp(row, ofFields));
                 if (!end(due, ofFields, false) && !(waits && end(due, ofFields, true))) {
                     all = false;
                     expect(looksAt);
                 }
-                from = DeadlineRow.after(due.getLast());
-            }
-            for (byte[] later : state.noteKeys(now, DeadlineRow.END, 1)) {
-                expect(due(DeadlineRow.deadlineMicros(later)));
+                from = due.nextBefore(toMicros);
+                if (from == null) {
+                    expect(due.nextMicros());
+                }
+                passed(due, toMicros);
             }
             troubled = false;
             return all;
@@ -239,6 +290,35 @@ public final class KeyExpiry implements AutoCloseable {
         }
     }
 
+    private void passed(DueKeys due, long nowMicros) {
+        if (due.unreadMicros() < unreadMicros) {
+            unreadMicros = due.unreadMicros();
+            long pause = Math.clamp(nowMicros - unreadMicros, UNREAD_MICROS_MIN, UNREAD_MICROS_MAX);
+            rereadMicros = Math.min(rereadMicros, nowMicros + pause);
+        }
+        passedKeys += due.passed();
+        if (passedKeys >= SWEPT_KEYS && sweeps) {
+            passedKeys = 0;
+            writeSweptTime();
+        }
+    }
+
+    /**
+     * Writes the time that the last such write has established, and establishes the next one. When the write has ended,
+     * all earlier writes are {@linkplain #committed reported}. Later ones are logged after its submission, so the store
+     * gives a row to each deadline of theirs that is earlier.
+     */
+    private void writeSweptTime() {
+        int began = epoch.get();
+        long submittedMicros = state.clusterMicros();
+        long stored = ExpiryTime.of(state.lookupNote(SweptTime.KEY, false).entry());
+        boolean isWritten = submit(List.of(new SweptTime(Math.max(stored, sweptMicros))));
+        long micros = Math.min(Math.min(submittedMicros, unreadMicros), earliestMicros());
+        if (isWritten && began == epoch.get()) {
+            sweptMicros = micros;
+        }
+    }
+
     private void lookAhead() {
         long now = state.clusterMicros();
         if (upcoming.untilMicros() < now + AHEAD_MICROS / 10) {
@@ -248,31 +328,58 @@ public final class KeyExpiry implements AutoCloseable {
         }
     }
 
-    /** Reads the key of a row, so that the sequencer finds it in memory. Returns whether it has fields to end. */
-    private boolean warmUp(byte[] row) {
+    /**
+     * Reads the key of a row, so that the sequencer finds it in memory. Returns false if its entry cannot be read.
+     *
+     * @param ofFields receives the row if it has fields to end
+     */
+    private boolean warmUp(byte[] row, List<byte[]> ofFields) {
+        byte[] key = DeadlineRow.key(row);
         try {
-            return EndFields.isFor(row, state.keys().key(DeadlineRow.key(row), -1, false));
+            if (EndFields.isFor(row, state.keys().key(key, -1, false))) {
+                ofFields.add(row);
+            }
+            return true;
         } catch (StoreException e) {
-            return false; // The key stays, and the others expire.
+            return hasReadableEntry(key); // A damaged head does not keep its key alive.
+        }
+    }
+
+    private boolean hasReadableEntry(byte[] key) {
+        try {
+            var _ = state.keys().find(key, false);
+            return true;
+        } catch (StoreException e) {
+            return false;
         }
     }
 
     /** Ends fields, and then keys and rows. Returns false if some of the rows stay. */
-    private boolean end(List<byte[]> rows, List<byte[]> ofFields, boolean waits) {
-        var _ = submit(ofFields, part -> new EndFields(part, waits)); // The row of a hash that has failed stays.
-        return end(rows, waits);
+    private boolean end(DueKeys due, List<byte[]> ofFields, boolean waits) {
+        var _ = submit(parts(ofFields, part -> new EndFields(part, waits))); // The row of a hash that has failed stays.
+        List<Operation> ends = parts(due.rows(), part -> new EndKeys(part, waits));
+        ends.addAll(parts(due.indexed(), part -> new EndKeys(part, waits, due.revision())));
+        return submit(ends);
     }
 
     private boolean end(List<byte[]> rows, boolean waits) {
-        return submit(rows, part -> new EndKeys(part, waits));
+        return submit(parts(rows, part -> new EndKeys(part, waits)));
     }
 
-    /** Submits an operation for each part of some rows, and waits. Returns false if one fails, or counts a row. */
-    private boolean submit(List<byte[]> rows, Function<List<byte[]>, Operation> operation) {
-        AtomicInteger open = new AtomicInteger(Math.ceilDiv(rows.size(), COMMAND_ROWS));
-        AtomicBoolean all = new AtomicBoolean(true);
+    /** Returns an operation for each part of some rows. */
+    private static List<Operation> parts(List<byte[]> rows, Function<List<byte[]>, Operation> operation) {
+        List<Operation> parts = new ArrayList<>();
         for (int from = 0; from < rows.size(); from += COMMAND_ROWS) {
-            Operation end = operation.apply(rows.subList(from, Math.min(rows.size(), from + COMMAND_ROWS)));
+            parts.add(operation.apply(rows.subList(from, Math.min(rows.size(), from + COMMAND_ROWS))));
+        }
+        return parts;
+    }
+
+    /** Submits each operation as a command, and waits. Returns false if one fails, or counts a row. */
+    private boolean submit(List<Operation> operations) {
+        AtomicInteger open = new AtomicInteger(operations.size());
+        AtomicBoolean all = new AtomicBoolean(true);
+        for (Operation end : operations) {
             sequencer.submit(new Write().add(end).command(Sender.SYSTEM), Durability.MAJORITY, outcome -> {
                 if (!(outcome instanceof Outcome.Committed done)
                         || done.results().getFirst().number() > 0) {

@@ -17,6 +17,7 @@ import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
@@ -74,6 +75,7 @@ final class LockedRead implements Operation, Role {
             Consumer<ShardReply> caller) {
         Function<WriteView, ShardReply> reading = view -> {
             List<@Nullable Stored> shown = new ArrayList<>(keys.size());
+            BitSet indexed = new BitSet();
             long bytes = 0;
             for (byte[] key : keys) {
                 int lengthMax = bytes < replyBytes(view) ? ShardReply.SHORT_BYTES : -1;
@@ -86,13 +88,14 @@ final class LockedRead implements Operation, Role {
                     found = withValue(view, key, found);
                 }
                 bytes += found == null || found.value() == null ? 0 : found.length();
+                indexed.set(shown.size(), found != null && view.prior().isIndexed(key, found));
                 shown.add(found);
             }
             view.hold(bytes);
             if (!lock.attempt.isRead()) {
                 ranges.forEach(view.prior()::replaces);
             }
-            return new ShardReply.Locked(lock.id, leader.descriptor(), 0, shown);
+            return new ShardReply.Locked(lock.id, leader.descriptor(), 0, shown, indexed);
         };
         LockedRead read = new LockedRead(leader, lock, lock.holder.tenant(), reading, caller);
         lock.showing = read.pending.progress();
@@ -198,7 +201,7 @@ final class LockedRead implements Operation, Role {
         }
         return reply instanceof ShardReply.Locked locked // The expiries are committed only now.
                 ? new ShardReply.Locked(
-                        locked.lock(), locked.descriptor(), steps.state().revision(), locked.keys())
+                        locked.lock(), locked.descriptor(), steps.state().revision(), locked.keys(), locked.indexed())
                 : Objects.requireNonNull(reply);
     }
 

@@ -4,8 +4,11 @@ import dev.varve.storage.Entry;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.engine.DeadlineIndex;
 import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
@@ -14,7 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** Reads rows of the system keyspace of a store. Thread-safe. */
+/** Reads rows of the system keyspace of a store, and the indexed deadlines that stand for rows. Thread-safe. */
 final class NoteReader {
 
     private final StateMachine state;
@@ -68,6 +71,27 @@ final class NoteReader {
             throw failure(e);
         } finally {
             state.releaseSnapshot(revision);
+        }
+    }
+
+    /** See {@link StateReader#indexedKeys}. */
+    DeadlineIndex.Page indexedKeys(byte[] fromRow, long toMicros, int limit, boolean onlyLive) {
+        long sweptMicros =
+                ExpiryTime.of(lookup(SweptTime.KEY, Long.MAX_VALUE, false).entry());
+        byte[] from = DeadlineRow.deadlineMicros(fromRow) < sweptMicros ? DeadlineRow.of(sweptMicros) : fromRow;
+        return state.deadlineIndex().read(from, toMicros, limit, onlyLive);
+    }
+
+    /** Returns whether a key with this deadline expires, as of a registered revision. May wait for the disk. */
+    boolean expires(byte[] key, long deadlineMicros, long revision) {
+        try {
+            IndexEntry entry = state.read(Frames.USER, key, revision, false, any -> false);
+            return (entry != null && entry.isIndexed())
+                    || lookup(DeadlineRow.of(deadlineMicros, key), revision, false)
+                                    .entry()
+                            != null;
+        } catch (IOException e) {
+            throw failure(e);
         }
     }
 

@@ -7,19 +7,23 @@ import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.ClusterLevel;
-import java.util.List;
+import dev.varve.storage.format.DeadlineRow;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Hides keys whose deadline has passed from readers, until {@link KeyExpiry} has deleted them. The log decides, not a
- * clock: a key is absent at a revision if it has a {@link DeadlineRow}, and the {@link ExpiryTime} has reached that.
+ * clock: a key is absent at a revision if its deadline is indexed or has a {@link DeadlineRow}, and the
+ * {@link ExpiryTime} has reached that.
  *
  * <p>A reader that meets a deadline asks {@link #mayBeOverdue}, which costs a look at the clock. Only if so, it lets
  * the leader log its time if that is {@linkplain #needsTime needed}, and reads again through a {@link #snapshot}. A
  * stale read never waits, and goes by the clock of its node. Thread-safe.
  */
 public final class OverdueKeys {
+
+    /** Behind about so many hidden versions of keys, logging the time is cheaper than looking further. */
+    private static final int HIDDEN_MAX = 256;
 
     private final StateMachine state;
     private final NoteReader notes;
@@ -31,7 +35,7 @@ public final class OverdueKeys {
     /** The time up to which a single server takes deadlines as passed, because it could not log that. */
     private final AtomicLong assumedMicros = new AtomicLong();
 
-    /** Rows that the logged time has not reached have no earlier deadline, apart from the store's new ones. */
+    /** Keys that the logged time has not reached have no earlier deadline, apart from the store's new ones. */
     private volatile long earliestMicros;
 
     private OverdueKeys(Store store, boolean alwaysHidden, boolean clockIsSet) {
@@ -81,15 +85,28 @@ public final class OverdueKeys {
         state.newDeadlines().take(deadline -> earliestMicros = Math.min(earliestMicros, deadline));
         if (earliestMicros <= micros) {
             long from = Math.max(earliestMicros, Math.max(assumedMicros.get(), loggedMicros(Long.MAX_VALUE)) + 1);
-            List<byte[]> rows = notes.keys(DeadlineRow.of(from), DeadlineRow.END, 1);
-            earliestMicros = rows.isEmpty() ? Long.MAX_VALUE : DeadlineRow.deadlineMicros(rows.getFirst());
+            earliestMicros = from > micros ? from : firstMicros(from, micros + 1);
         }
         return earliestMicros <= micros;
     }
 
+    /** Returns a lower bound for the first deadline from a time on. Up to a second time it is exact, if cheap. */
+    private long firstMicros(long fromMicros, long toMicros) {
+        byte[] from = DeadlineRow.of(fromMicros);
+        for (int limit = 1; ; limit *= 4) {
+            DueKeys due =
+                    DueKeys.of(notes.indexedKeys(from, toMicros, limit, true), notes::keys, from, toMicros, limit);
+            from = due.nextBefore(toMicros);
+            boolean found = due.all().findAny().isPresent() || due.unreadMicros() != Long.MAX_VALUE;
+            if (found || from == null || limit >= HIDDEN_MAX) {
+                return Math.min(due.firstMicros(), due.unreadMicros());
+            }
+        }
+    }
+
     /** Returns whether the store has deadline rows. May read the disk. */
     public boolean hasDeadlines() {
-        return !notes.keys(DeadlineRow.of(0), DeadlineRow.END, 1).isEmpty();
+        return !notes.keys(DeadlineRow.of(0), DeadlineRow.end(), 1).isEmpty();
     }
 
     /** Called when this member has applied an entry with the present time of the leader. */
@@ -117,10 +134,7 @@ public final class OverdueKeys {
                 if (passedMicros < 0) {
                     passedMicros = Math.max(byClockMicros, loggedMicros(revision));
                 }
-                return deadlineMicros <= passedMicros
-                        && notes.lookup(DeadlineRow.of(deadlineMicros, key), revision, false)
-                                        .entry()
-                                != null;
+                return deadlineMicros <= passedMicros && notes.expires(key, deadlineMicros, revision);
             }
 
             @Override

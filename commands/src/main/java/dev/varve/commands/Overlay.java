@@ -93,6 +93,7 @@ final class Overlay {
         key.last = held != null && key.writer == writer ? held.last : null;
         if (held != null && key.last != null) {
             key.isHead = held.isHead;
+            key.isIndexed = held.isIndexed;
             if (held.rows != null && key instanceof PriorState.Key used) {
                 used.pendingRows = held.rows.use(takesOver);
                 used.awaitsTrim = held.rows.awaitsTrim();
@@ -255,7 +256,8 @@ final class Overlay {
                     HeldKey held = hold(new HeldKey(change.key()));
                     held.writer = write;
                     held.last = change instanceof Mutation.OfValue put ? put : null;
-                    held.isHead = CollectionChanges.isHead(batch, change);
+                    held.isHead = CollectionChanges.isHead(batch, i);
+                    held.isIndexed = CollectionChanges.isIndexed(batch, i);
                     held.rows = held.isHead ? held.rows : null;
                     written[n++] = held;
                     if (set != null) {

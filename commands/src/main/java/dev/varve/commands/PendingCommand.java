@@ -9,6 +9,7 @@ import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
 import java.util.ArrayList;
@@ -99,6 +100,10 @@ final class PendingCommand implements WriteCallback {
     /** What it has yet to admit, while the command waits for that; or null. */
     @Nullable
     QuotaCharge awaitedCharge;
+
+    /** What its thread has looked up for a run at its entry; null afterwards. */
+    @Nullable
+    StoredKeys earlyKeys;
 
     // ---- While the command waits ----
 

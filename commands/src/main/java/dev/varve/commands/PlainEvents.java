@@ -21,7 +21,8 @@ final class PlainEvents {
             Mutation mutation = changes.mutations().get(i);
             if (mutation instanceof Mutation.Delete
                     || (mutation instanceof Mutation.OfValue
-                            && (setting.encoded(KeyEvent.SET) != null || setting.encoded(KeyEvent.NEW) != null))) {
+                            && (setting.encoded(KeyEvent.SET) != null || setting.encoded(KeyEvent.NEW) != null))
+                    || (setting.encoded(KeyEvent.EXPIRE) != null && CollectionChanges.isIndexed(changes, i))) {
                 return true;
             }
         }
@@ -31,8 +32,13 @@ final class PlainEvents {
     /** Returns a copy of the changes, with their events. */
     static WriteBatch copy(WriteBatch changes, EventSetting setting, PriorState prior) {
         WriteBatch copy = new WriteBatch();
-        if (!changes.isEmpty()) {
-            changes.mutations().forEach(copy::add);
+        for (int i = 0; i < changes.size(); i++) {
+            Mutation mutation = changes.mutations().get(i);
+            if (mutation instanceof Mutation.PutUntil put && CollectionChanges.isIndexed(changes, i)) {
+                CollectionChanges.of(copy).putIndexed(put.key(), put.value(), put.deadlineMicros());
+            } else {
+                copy.add(mutation);
+            }
         }
         if (!concern(setting, changes)) {
             return copy;
@@ -40,8 +46,8 @@ final class PlainEvents {
         CollectionChanges events = CollectionChanges.of(copy);
         events.markListingEvents();
         Set<HeldKey> written = new HashSet<>();
-        for (Mutation mutation : changes.mutations()) {
-            if (mutation instanceof Mutation.OfKey change) {
+        for (int i = 0; i < changes.size(); i++) {
+            if (changes.mutations().get(i) instanceof Mutation.OfKey change) {
                 boolean puts = change instanceof Mutation.OfValue;
                 prior.spend(1, change.key().length);
                 if (puts
@@ -51,6 +57,9 @@ final class PlainEvents {
                     add(events, setting, KeyEvent.NEW, change.key());
                 }
                 add(events, setting, puts ? KeyEvent.SET : KeyEvent.DEL, change.key());
+                if (CollectionChanges.isIndexed(changes, i)) {
+                    add(events, setting, KeyEvent.EXPIRE, change.key());
+                }
             }
         }
         prior.checkEvents(CollectionChanges.eventBytes(copy));

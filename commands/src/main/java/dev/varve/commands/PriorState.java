@@ -18,6 +18,7 @@ import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.DeadlineRow;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -93,6 +94,9 @@ final class PriorState extends RunMemory {
 
     private final Map<Key, Key> keys = new HashMap<>(4);
 
+    /** The applied keys and rows. */
+    private final StoredKeys applied;
+
     /** How many keys the command names; -1 until that matters. */
     private int namedKeys = -1;
 
@@ -137,6 +141,7 @@ final class PriorState extends RunMemory {
     PriorState(PendingCommand command, StateReader state, Host host, ValueMemory memory, boolean slow, int steps) {
         super(command, state, host, memory, slow, steps);
         this.charge = command.quotas.isEmpty() ? null : new QuotaCharge(command.quotas);
+        this.applied = slow || command.earlyKeys == null ? state.keys() : command.earlyKeys;
     }
 
     /** Returns the keys that the run has used. Of the claimed ones it has only the last, at which it has stopped. */
@@ -228,14 +233,13 @@ final class PriorState extends RunMemory {
     }
 
     private void readApplied(Key key, Need need) {
-        StoredKeys stored = state.keys();
         Stored found = need == Need.VERSION
-                ? stored.find(key.key, true)
-                : stored.key(key.key, need == Need.VALUE ? Integer.MAX_VALUE : -1, true);
+                ? applied.find(key.key, true)
+                : applied.key(key.key, need == Need.VALUE ? Integer.MAX_VALUE : -1, true);
         if (found != null && found.isCold()) {
             needDisk(key);
             beforeDisk();
-            found = stored.find(key.key, false);
+            found = applied.find(key.key, false);
             afterDisk();
         }
         set(key, found);
@@ -309,7 +313,7 @@ final class PriorState extends RunMemory {
         if (!key.exists && key.deadlineMicros != 0) {
             Head collection = key.isHead ? head(key) : null;
             expiries = expiries == null ? new Expiries(state.batchBytesMax()) : expiries;
-            expiries.add(key.key, key.deadlineMicros, collection);
+            expiries.add(key.key, key.deadlineMicros, !isIndexed(key), collection);
             keptKeyBytes += claims == null ? 0 : USED_KEY_BYTES + 3L * key.key.length;
         }
         if (!keptKeys.isEmpty() && keptKeys.remove(key) != null) { // The view answers for the key from now on.
@@ -343,21 +347,18 @@ final class PriorState extends RunMemory {
         }
         needThread();
         byte[] from = DeadlineRow.of(earliest);
-        byte[] to = DeadlineRow.of(nowMicros() + 1);
-        for (long bytes = 0; bytes < state.batchBytesMax(); ) {
-            List<byte[]> rows = state.noteKeys(from, to, PAGE_ROWS);
-            for (byte[] row : rows) {
-                spend(1, 0);
+        long toMicros = nowMicros() + 1;
+        for (long bytes = 0; from != null && bytes < state.batchBytesMax(); ) {
+            DueKeys due = DueKeys.read(state, from, toMicros, PAGE_ROWS, true);
+            spend(due.passed() + due.rows().size(), 0);
+            for (byte[] row : due.all().toList()) {
                 byte[] key = DeadlineRow.key(row);
                 if (range.contains(key)) {
                     bytes += USED_KEY_BYTES + row.length;
                     replacesUnread(key);
                 }
             }
-            if (rows.size() < PAGE_ROWS) {
-                return;
-            }
-            from = DeadlineRow.after(rows.getLast());
+            from = due.nextBefore(toMicros);
         }
     }
 
@@ -384,7 +385,7 @@ final class PriorState extends RunMemory {
         if (deadlineMicros == 0 || deadlineMicros > nowMicros() || !state.hidesOverdue()) {
             return false;
         }
-        if (systemRow(DeadlineRow.of(deadlineMicros, key)) == null) {
+        if (!isIndexed(state.keys(), key, deadlineMicros) && systemRow(DeadlineRow.of(deadlineMicros, key)) == null) {
             return state.keys().find(key, false) == null; // Expiry may have deleted both since the scan began.
         }
         latestExpiredMicros = Math.max(latestExpiredMicros, deadlineMicros);
@@ -401,11 +402,35 @@ final class PriorState extends RunMemory {
             return false;
         }
         requireCommitted(key); // The overlay has no deadline rows.
-        if (systemRow(DeadlineRow.of(deadline, key.key)) == null) {
+        if (!isIndexed(key) && systemRow(DeadlineRow.of(deadline, key.key)) == null) {
             return false; // A program has set this deadline itself, and the key never expires.
         }
         latestExpiredMicros = Math.max(latestExpiredMicros, deadline);
         return true;
+    }
+
+    /** Returns whether the stored deadline of a key is indexed, so that the key has no deadline row. */
+    boolean isIndexed(Key key) {
+        if (key.deadlineMicros == 0 || key.isHead) {
+            return false;
+        }
+        return key.writer != null ? key.isIndexed : isIndexed(keysWith(key), key.key, key.deadlineMicros);
+    }
+
+    /** The same for a result of {@link #show}. */
+    boolean isIndexed(byte[] key, Stored shown) {
+        return shown.deadlineMicros() != 0 && !shown.isHead() && isIndexed(state.keys(), key, shown.deadlineMicros());
+    }
+
+    private boolean isIndexed(StoredKeys stored, byte[] key, long deadlineMicros) {
+        Boolean found = stored.isIndexed(key, deadlineMicros, true);
+        if (found == null) {
+            needDisk();
+            beforeDisk();
+            found = stored.isIndexed(key, deadlineMicros, false);
+            afterDisk();
+        }
+        return Objects.requireNonNull(found);
     }
 
     /** Returns the time by which the run judges deadlines. */
@@ -477,6 +502,12 @@ final class PriorState extends RunMemory {
      */
     @Nullable
     Stored peek(byte[] name) {
+        return peek(name, null, 0);
+    }
+
+    /** @param known is the result if the key has not changed since a revision; or null */
+    @Nullable
+    Stored peek(byte[] name, @Nullable Stored known, long revision) {
         HeldKey key = new HeldKey(name);
         if (isForeign(name)) {
             return null;
@@ -484,10 +515,13 @@ final class PriorState extends RunMemory {
             return Stored.COLD;
         }
         if (key.writer != null) {
+            basis = PendingCommand.later(basis, key.writer); // If that write fails, the key is due again.
             Mutation.OfValue last = key.last;
             return last == null
                     ? null
                     : new Stored(0, last.deadlineMicros(), key.isHead, last.value().length, last.value());
+        } else if (known != null && !state.mayHaveChanged(name, revision)) {
+            return known;
         }
         try {
             return state.keys().key(name, -1, !slow);
@@ -537,7 +571,7 @@ final class PriorState extends RunMemory {
     }
 
     private StoredKeys keysWith(Key key) {
-        return foreign != null && key.isRemote ? foreign.keys() : state.keys();
+        return foreign != null && key.isRemote ? foreign.keys() : applied;
     }
 
     /** Reads a key under its lock. The leader of its shard has judged its deadline, and keeps that judgement valid. */

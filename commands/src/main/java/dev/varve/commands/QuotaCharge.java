@@ -46,7 +46,7 @@ final class QuotaCharge {
             switch (changes.mutations().get(i)) {
                 case Mutation.OfValue put -> {
                     QuotaMeter meter = quotas.of(put.key());
-                    boolean isHead = meter != null && CollectionChanges.isHead(changes, put);
+                    boolean isHead = meter != null && CollectionChanges.isHead(changes, i);
                     add(
                             meter,
                             put.key().length

@@ -315,7 +315,7 @@ final class Run {
     }
 
     private void encode(WriteBatch changes, WriteView view, List<Result> results) {
-        boolean changesNothing = changes.isEmpty() && !view.deadlines().deletesRows();
+        boolean changesNothing = changes.isEmpty() && !view.deadlines().changesRows();
         RequestRecord row = row(results, changesNothing);
         long eventBytes = CollectionChanges.eventBytes(changes);
         if (eventBytes > 0) { // A message between nodes has room for one batch beside the changes.
@@ -354,7 +354,7 @@ final class Run {
                 write,
                 results,
                 null,
-                view.deadlines().earliestMicros(),
+                Math.min(view.deadlines().earliestMicros(), CollectionChanges.earliestIndexedMicros(changes)),
                 view.deadlines().expired());
     }
 

@@ -13,6 +13,7 @@ import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
+import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
@@ -149,12 +150,14 @@ final class Slices implements Proposer {
         };
     }
 
-    /** Returns the earliest deadline that gets a row by a slice, or the largest number. */
+    /** Returns the earliest deadline that a slice indexes or gives a row, or the largest number. */
     static long earliestMicros(Slice slice) {
         long[] earliest = {Long.MAX_VALUE};
         Slice.forEach(ByteBuffer.wrap(slice.frames()), frame -> {
             if (frame.kind() == FrameKind.PUT && frame.keyspace() == Frames.SYSTEM && DeadlineRow.isRow(frame.key())) {
                 earliest[0] = Math.min(earliest[0], KeyExpiry.due(DeadlineRow.deadlineMicros(frame.key())));
+            } else if (frame.isIndexed()) {
+                earliest[0] = Math.min(earliest[0], KeyExpiry.due(frame.deadlineMicros()));
             }
         });
         return earliest[0];

@@ -6,12 +6,14 @@ import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.quotas.QuotaMeters;
 import dev.varve.commands.users.Right;
+import dev.varve.storage.EarlyKeys;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
+import dev.varve.storage.engine.DeadlineIndex;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
@@ -27,6 +29,11 @@ public interface StateReader {
     /** Returns the keys and rows as of now. None of them is hidden because it has expired. */
     StoredKeys keys();
 
+    /** Returns a new reader like {@link #keys} that can look keys up early, or null if there is none. */
+    default @Nullable EarlyKeys earlyKeys() {
+        return null;
+    }
+
     /** Looks up a row of the system keyspace. Only a resident read may answer {@link Lookup#COLD}. */
     Lookup lookupNote(byte[] key, boolean resident);
 
@@ -35,6 +42,22 @@ public interface StateReader {
 
     /** Passes the rows from one key (inclusive) to another to the consumer, in order. May wait for the disk. */
     void forEachNote(byte[] from, byte[] to, Consumer<Entry> rows);
+
+    /** See {@link DeadlineIndex#read}. It leaves out the deadlines before the {@link SweptTime}. */
+    @SuppressWarnings("exports") // The engine is exported only to some modules.
+    default DeadlineIndex.Page indexedKeys(byte[] fromRow, long toMicros, int limit, boolean onlyLive) {
+        return new DeadlineIndex.Page(List.of(), null, 0, Long.MAX_VALUE, 0);
+    }
+
+    /** Returns false if a key is certainly as it was at a revision. Never waits. */
+    default boolean mayHaveChanged(byte[] key, long revision) {
+        return true;
+    }
+
+    /** Estimates how many keys have an indexed deadline that is still to come. May wait for the disk. */
+    default long indexedKeyCount() {
+        return 0;
+    }
 
     /** Returns the deadline of a key, or 0 if it has none or is absent. For background work; may wait for the disk. */
     default long peekDeadline(byte[] key) {

@@ -10,17 +10,21 @@ import dev.varve.commands.users.ReadableRanges;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.Users;
+import dev.varve.storage.EarlyKeys;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreReader;
 import dev.varve.storage.StoredKeys;
+import dev.varve.storage.engine.DeadlineIndex;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
 import java.io.IOException;
 import java.util.List;
+import java.util.concurrent.atomic.DoubleAdder;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -29,8 +33,11 @@ import org.jspecify.annotations.Nullable;
 /** The applied state of a store. It hides no key, also if the store is one that does. Thread-safe. */
 public final class StoredState implements StateReader {
 
+    /** Keys do not expire while they are counted. So the sample is no larger than a page of due keys. */
+    private static final int SAMPLE_KEYS = 1000;
+
     private final StateMachine state;
-    private final StoredKeys keys;
+    private final StoreReader reader;
     private final NoteReader notes;
     private final ValueLimits limits;
     private final int batchBytesMax;
@@ -57,7 +64,7 @@ public final class StoredState implements StateReader {
 
     private StoredState(Store store, Supplier<Users> users, OverdueKeys overdue, Thresholds thresholds) {
         this.state = store.state();
-        this.keys = store.reader().newest();
+        this.reader = store.reader();
         this.batchBytesMax = store.options().maxBatchBytes();
         this.thresholds = thresholds;
         // The revision keeps the generations of a store apart even if its environment repeats its numbers.
@@ -73,7 +80,12 @@ public final class StoredState implements StateReader {
 
     @Override
     public StoredKeys keys() {
-        return keys;
+        return reader.newest();
+    }
+
+    @Override
+    public EarlyKeys earlyKeys() {
+        return reader.early();
     }
 
     @Override
@@ -89,6 +101,25 @@ public final class StoredState implements StateReader {
     @Override
     public void forEachNote(byte[] from, byte[] to, Consumer<Entry> rows) {
         notes.forEach(from, to, rows);
+    }
+
+    @Override
+    @SuppressWarnings("exports") // The engine is exported only to some modules.
+    public DeadlineIndex.Page indexedKeys(byte[] fromRow, long toMicros, int limit, boolean onlyLive) {
+        return notes.indexedKeys(fromRow, toMicros, limit, onlyLive);
+    }
+
+    @Override
+    public boolean mayHaveChanged(byte[] key, long revision) {
+        return state.mayHaveChanged(Frames.USER, key, revision);
+    }
+
+    @Override
+    public long indexedKeyCount() {
+        long now = clusterMicros();
+        DoubleAdder count = new DoubleAdder();
+        state.deadlineIndex().sample(SAMPLE_KEYS, (key, deadline, weight) -> count.add(deadline > now ? weight : 0));
+        return Math.round(count.sum());
     }
 
     @Override

@@ -1,7 +1,7 @@
 package dev.varve.commands;
 
+import dev.varve.storage.format.DeadlineRow;
 import java.util.Arrays;
-import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -13,30 +13,28 @@ final class UpcomingKeys {
 
     private static final int ROWS_MAX = 4096;
 
-    /** Invariant: once there are hashes, they include the key of each deadline row before this time. */
+    /** Invariant: once there are hashes, they include each key whose deadline is before this time. */
     private final AtomicLong untilMicros;
 
-    /** Sorted; null until the rows are read. */
+    /** Sorted; null until the keys are read. */
     private volatile int @Nullable [] hashes;
 
     UpcomingKeys(long untilMicros) {
         this.untilMicros = new AtomicLong(untilMicros);
     }
 
-    /** Reads the rows. Each write that becomes visible from now on must be {@linkplain #added reported}. */
+    /** Reads the keys. Each write that becomes visible from now on must be {@linkplain #added reported}. */
     void read(StateReader state, long fromMicros) {
-        List<byte[]> rows = state.noteKeys(DeadlineRow.of(fromMicros), DeadlineRow.of(untilMicros.get()), ROWS_MAX);
-        if (rows.size() == ROWS_MAX) {
-            added(DeadlineRow.deadlineMicros(rows.getLast()));
-        }
-        hashes = rows.stream()
+        DueKeys due = DueKeys.read(state, DeadlineRow.of(fromMicros), untilMicros.get(), ROWS_MAX, false);
+        added(due.nextMicros());
+        hashes = due.all()
                 .map(DeadlineRow::key)
                 .mapToInt(Arrays::hashCode)
                 .sorted()
                 .toArray();
     }
 
-    /** Called for a row that the hashes may lack. */
+    /** Called for a key that the hashes may lack. */
     void added(long deadlineMicros) {
         if (deadlineMicros < untilMicros.get()) {
             untilMicros.accumulateAndGet(deadlineMicros, Math::min);

@@ -28,13 +28,13 @@ import org.jspecify.annotations.Nullable;
  * the overlay after its callback, when the applied state includes it. So every write is visible in at least one of them
  * at any time.
  *
- * <p>A plain write is encoded before the lock, and needs no decision. Any other command gets a {@link Run}. A <em>quick
- * run</em> is made by the submitting thread under the lock, so nothing can interfere. If it stops, the command queues
- * on its keys and waits; see {@link RunBudget.Wait}. A <em>slow run</em> is made by a thread of the read pool without
- * the lock, once the command owns its keys. It is dropped if it may have read state that never commits, if a key that
- * it has read has expired since, or if its user was changed. After an expiry the next run <em>pins</em> the
- * {@link ExpiryTime}: commands that would advance it wait. The committing thread never applies the operations of
- * commands that have waited.
+ * <p>A plain write is encoded before the lock, and needs no decision. So are {@link ExpiringPuts}. Any other command
+ * gets a {@link Run}. A <em>quick run</em> is made by the submitting thread under the lock, so nothing can interfere.
+ * That thread has made its {@link EarlyLookups} before. If the run stops, the command queues on its keys and waits; see
+ * {@link RunBudget.Wait}. A <em>slow run</em> is made by a thread of the read pool without the lock, once the command
+ * owns its keys. It is dropped if it may have read state that never commits, if a key that it has read has expired
+ * since, or if its user was changed. After an expiry the next run <em>pins</em> the {@link ExpiryTime}: commands that
+ * would advance it wait. The committing thread never applies the operations of commands that have waited.
  *
  * <p>A quick run that misses its only key in memory has usually made the system start to read it. So the sender's event
  * loop makes a second quick run after its other requests. On a busy server the key is mostly there by then, and the
@@ -156,15 +156,18 @@ public final class WriteSequencer {
      * @param deadlineNanos on the ticker of the store. The command's {@link WaitObserver} may move it
      */
     public void submit(Command command, Durability durability, long deadlineNanos, Consumer<Outcome> callback) {
+        Command plain = ExpiringPuts.asPlain(command, state);
+        if (plain != null) {
+            submit(plain, durability, deadlineNanos, ExpiringPuts.answering(command, callback));
+            return;
+        }
         PendingCommand pending;
         do {
             try {
                 pending = new PendingCommand(
                         this, state, command, requests.note(command), durability, deadlineNanos, callback, isCrowded());
                 pending.encodeEarly(proposer);
-                if (command.operations().size() > 1) {
-                    state.keys().expect(command.keys());
-                }
+                pending.earlyKeys = EarlyLookups.make(command, state);
             } catch (StoreException e) {
                 callback.accept(new Outcome.Failed(e));
                 return;
@@ -202,6 +205,7 @@ public final class WriteSequencer {
             } else {
                 decider.decide(pending, true);
             }
+            pending.earlyKeys = null;
             decider.settle();
             actions = decider.outbox.take();
         } finally {

@@ -65,6 +65,9 @@ final class WriteView extends LimitedView {
     private final Sender sender;
     private final Times times;
 
+    /** Whether new deadlines of strings are indexed, and need no rows. */
+    private final boolean indexesDeadlines;
+
     private final Map<HeldKey, Change> changes = new LinkedHashMap<>(4);
 
     /** The collections that operations have opened or created, unless they are replaced since. Null if none. */
@@ -106,7 +109,7 @@ final class WriteView extends LimitedView {
      * A changed key.
      *
      * @param existed whether the key existed before the command
-     * @param formerMicros the deadline that it had in the store, or 0
+     * @param formerMicros the deadline that it had in the store; 0 if it had none, or an indexed one
      * @param now null if the key is deleted. A collection is among the {@link #opened} ones, and may be empty
      */
     private record Change(
@@ -114,12 +117,6 @@ final class WriteView extends LimitedView {
 
         long stringBytes() {
             return now != null && now.isString() ? now.length() : 0;
-        }
-
-        /** Returns how many deadline rows the change deletes and adds. */
-        int deadlineRows() {
-            long micros = now == null ? 0 : now.deadlineMicros();
-            return micros == formerMicros ? 0 : Long.signum(micros) + Long.signum(formerMicros);
         }
     }
 
@@ -215,6 +212,7 @@ final class WriteView extends LimitedView {
         this.listsEvents = events.listsEvents();
         this.sender = sender;
         this.times = times;
+        this.indexesDeadlines = state.level() >= ClusterLevel.MORE_REDIS;
     }
 
     // ---- For operations: keys ----
@@ -340,7 +338,7 @@ final class WriteView extends LimitedView {
             prior.replaces(found); // An overdue key expires first, with all its rows.
             present = found.exists ? found.deadlineMicros : 0;
             existed = found.exists;
-            before = new Change(found.exists, present, null);
+            before = new Change(found.exists, present == 0 || prior.isIndexed(found) ? 0 : present, null);
         }
         if (former != null) {
             discard(former);
@@ -363,9 +361,21 @@ final class WriteView extends LimitedView {
     /** Sets the change of a key. Returns whether it is the first one. */
     private boolean set(HeldKey name, Change change) {
         Change before = changes.put(name, change);
-        int rows = change.deadlineRows() - (before == null ? 0 : before.deadlineRows());
+        int rows = deadlineRows(change) - (before == null ? 0 : deadlineRows(before));
         deadlineBytes += (long) rows * (DEADLINE_ROW_BYTES + name.key.length);
         return before == null;
+    }
+
+    /** Returns how many deadline rows a change deletes and adds. */
+    private int deadlineRows(Change change) {
+        long micros = change.now == null || isIndexed(change.now, change) ? 0 : change.now.deadlineMicros();
+        return micros == change.formerMicros ? 0 : Long.signum(micros) + Long.signum(change.formerMicros);
+    }
+
+    /** A deadline that is kept stays as it is: with its row, or without one if a program has set it. */
+    private boolean isIndexed(StoredValue now, Change change) {
+        long deadline = now.deadlineMicros();
+        return indexesDeadlines && now.isString() && deadline != 0 && deadline != change.formerMicros;
     }
 
     private boolean hasPassed(long deadlineMicros, long presentMicros) {
@@ -673,8 +683,8 @@ final class WriteView extends LimitedView {
     }
 
     /** Deletes a key whose deadline has passed, and its rows. The command must change no key in another way. */
-    void expire(byte[] key, Stored stored) {
-        deadlines.expire(key, stored.deadlineMicros());
+    void expire(byte[] key, Stored stored, boolean hasRow) {
+        deadlines.expire(key, stored.deadlineMicros(), hasRow);
         try {
             if (stored.isHead() && stored.value() != null) {
                 deadRows().add(key, Head.decode(stored.value()));
@@ -794,6 +804,10 @@ final class WriteView extends LimitedView {
             }
         } else if (deadline == 0) {
             batch.put(key, now.finished().bytes());
+        } else if (isIndexed(now, change)) {
+            CollectionChanges.of(batch).putIndexed(key, now.finished().bytes(), deadline);
+            deadlines.move(key, change.formerMicros, 0);
+            return;
         } else {
             batch.put(key, now.finished().bytes(), deadline);
         }

@@ -12,6 +12,7 @@ import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.DeadlineRow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -70,7 +71,7 @@ final class ExpiryTest {
     }
 
     private List<byte[]> rows() {
-        return log.noteKeys(DeadlineRow.of(0), DeadlineRow.END, 10_000);
+        return log.noteKeys(DeadlineRow.of(0), DeadlineRow.end(), 10_000);
     }
 
     @Test
@@ -88,6 +89,28 @@ final class ExpiryTest {
         assertThat(log.ended).extracting(FakeLog.Ended::deadlineMicros).containsExactly(150L);
         assertThat(rows()).isEmpty();
         assertThat(sequencer.stats().expiry().expired()).isEqualTo(1);
+    }
+
+    @Test
+    void aRowWhoseKeyCannotBeReadIsSetAsideWithItsDeadline() {
+        finish(expiring(A, 50));
+        finish(expiring(B, 60));
+        DueKeys due = DueKeys.read(log, DeadlineRow.of(0), 100, 10, true)
+                .withReadableRows(row -> DeadlineRow.deadlineMicros(row) != 50);
+        assertThat(due.rows()).containsExactly(DeadlineRow.of(60, B));
+        assertThat(due.unreadMicros()).isEqualTo(50);
+    }
+
+    /** Such a key has no row that the next attempt would find. */
+    @Test
+    void theEndOfAnIndexedKeyFailsWithTheRenewalThatHasSparedIt() {
+        finish(expiring(A, 50));
+        submit(expiring(A, 1000));
+        log.timeMicros = 50;
+        Answer end = submit(Commands.of(List.of(new EndKeys(rows(), false, log.revision()))));
+        log.fail(new StoreException(StoreException.Kind.OVERLOADED, "too many writes"), false);
+        finish();
+        assertThat(end.failure).isNotNull();
     }
 
     @Test

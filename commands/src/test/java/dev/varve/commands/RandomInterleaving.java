@@ -12,6 +12,7 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.PreparedWrite;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.FrameEncoder;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -287,8 +288,8 @@ final class RandomInterleaving {
             case 14 ->
                 chance(30)
                         ? Command.logTime(log.timeMicros)
-                        : Commands.of(List.of(
-                                        new EndKeys(log.noteKeys(DeadlineRow.of(0), DeadlineRow.END, 10), chance(30))))
+                        : Commands.of(List.of(new EndKeys(
+                                        log.noteKeys(DeadlineRow.of(0), DeadlineRow.end(), 10), chance(30))))
                                 .by(Sender.SYSTEM);
             case 15, 16, 17 -> Commands.transact(new SequencerModel.Hop(key, 1 + random.nextInt(3), KEYS));
             case 18, 19 -> Commands.transact(chance(50) ? List.of() : conditions(), operations(key, value));

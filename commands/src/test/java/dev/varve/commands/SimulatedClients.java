@@ -22,6 +22,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.DeadlineRow;
 import dev.varve.testkit.history.Outcome.Kind;
 import dev.varve.testkit.history.Transaction;
 import java.nio.ByteBuffer;

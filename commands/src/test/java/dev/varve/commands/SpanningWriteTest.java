@@ -21,6 +21,7 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import java.time.Duration;
@@ -849,7 +850,7 @@ class SpanningWriteTest {
         leader(3).leader.split(1, bytes("t"), 4, List.of(), split);
         await(split);
         SimulatedReplica parent = leader(3);
-        List<byte[]> rows = parent.store.noteKeys(DeadlineRow.of(0), DeadlineRow.END, 10);
+        List<byte[]> rows = parent.store.noteKeys(DeadlineRow.of(0), DeadlineRow.end(), 10);
         Answer ended = new Answer();
 
         parent.decide(

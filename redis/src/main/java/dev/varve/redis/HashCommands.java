@@ -1,5 +1,7 @@
 package dev.varve.redis;
 
+import static dev.varve.redis.MemberFunction.ofFields;
+import static dev.varve.redis.MemberFunction.ofNames;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
 
@@ -19,16 +21,16 @@ final class HashCommands {
 
     static Family family() {
         return new Family("hash", ClusterLevel.REDIS)
-                .write("hset", -4, Keys.FIRST, HashCommands::hset, DENY_OOM, FAST)
-                .write("hmset", -4, Keys.FIRST, HashCommands::hmset, DENY_OOM, FAST)
-                .write("hsetnx", 4, Keys.FIRST, HashCommands::hsetnx, DENY_OOM, FAST)
-                .write("hincrby", 4, Keys.FIRST, HashCommands::hincrby, DENY_OOM, FAST)
-                .write("hincrbyfloat", 4, Keys.FIRST, HashCommands::hincrbyfloat, DENY_OOM, FAST)
+                .write("hset", -4, Keys.FIRST, ofFields(HashCommands::hset), DENY_OOM, FAST)
+                .write("hmset", -4, Keys.FIRST, ofFields(HashCommands::hmset), DENY_OOM, FAST)
+                .write("hsetnx", 4, Keys.FIRST, ofFields(HashCommands::hsetnx), DENY_OOM, FAST)
+                .write("hincrby", 4, Keys.FIRST, ofFields(HashCommands::hincrby), DENY_OOM, FAST)
+                .write("hincrbyfloat", 4, Keys.FIRST, ofFields(HashCommands::hincrbyfloat), DENY_OOM, FAST)
                 .write(
                         "hdel",
                         -3,
                         Keys.FIRST,
-                        (call, out) -> Members.remove(call, out, KeyType.HASH, KeyEvent.HDEL),
+                        ofNames((call, out) -> Members.remove(call, out, KeyType.HASH, KeyEvent.HDEL)),
                         FAST)
                 .read("hget", 3, Keys.FIRST, (call, out) -> write(out, hash(call), call.bytes(2)), FAST)
                 .read("hmget", -3, Keys.FIRST, HashCommands::hmget, FAST)

@@ -135,6 +135,11 @@ public final class RedisCall implements EncodedOperation, Task {
     }
 
     @Override
+    public List<byte[]> suffixes(int countMax) {
+        return command.function() instanceof MemberFunction named ? named.suffixes(arguments, countMax) : List.of();
+    }
+
+    @Override
     public List<KeyRange> deletedRanges() {
         return plan == null ? List.of() : ofAll(plan, Operation::deletedRanges);
     }

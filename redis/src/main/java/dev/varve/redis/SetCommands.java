@@ -1,5 +1,6 @@
 package dev.varve.redis;
 
+import static dev.varve.redis.MemberFunction.ofNames;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
 import static dev.varve.redis.RedisCommand.Flag.TAKES;
@@ -32,12 +33,12 @@ final class SetCommands {
     static Family family() {
         Keys storing = Keys.ALL.changingFirst();
         return new Family("set", ClusterLevel.REDIS)
-                .write("sadd", -3, Keys.FIRST, SetCommands::sadd, DENY_OOM, FAST)
+                .write("sadd", -3, Keys.FIRST, ofNames(SetCommands::sadd), DENY_OOM, FAST)
                 .write(
                         "srem",
                         -3,
                         Keys.FIRST,
-                        (call, out) -> Members.remove(call, out, KeyType.SET, KeyEvent.SREM),
+                        ofNames((call, out) -> Members.remove(call, out, KeyType.SET, KeyEvent.SREM)),
                         FAST)
                 .write("smove", 4, Keys.FIRST_TWO, SetCommands::smove, FAST)
                 .write("spop", -2, Keys.FIRST, SetCommands::spop, FAST, TAKES)

@@ -1,5 +1,7 @@
 package dev.varve.redis;
 
+import static dev.varve.redis.MemberFunction.ofNames;
+import static dev.varve.redis.MemberFunction.ofScores;
 import static dev.varve.redis.RedisCommand.Flag.BLOCKING;
 import static dev.varve.redis.RedisCommand.Flag.DENY_OOM;
 import static dev.varve.redis.RedisCommand.Flag.FAST;
@@ -39,13 +41,13 @@ final class SortedSetCommands {
     static Family family() {
         Keys waited = MultiPop.KEYS_BEFORE_TIMEOUT;
         return new Family("sortedset", ClusterLevel.REDIS)
-                .write("zadd", -4, Keys.FIRST, (call, out) -> add(call, out, false), DENY_OOM, FAST)
-                .write("zincrby", 4, Keys.FIRST, (call, out) -> add(call, out, true), DENY_OOM, FAST)
+                .write("zadd", -4, Keys.FIRST, ofScores((call, out) -> add(call, out, false)), DENY_OOM, FAST)
+                .write("zincrby", 4, Keys.FIRST, ofScores((call, out) -> add(call, out, true)), DENY_OOM, FAST)
                 .write(
                         "zrem",
                         -3,
                         Keys.FIRST,
-                        (call, out) -> Members.remove(call, out, KeyType.ZSET, KeyEvent.ZREM),
+                        ofNames((call, out) -> Members.remove(call, out, KeyType.ZSET, KeyEvent.ZREM)),
                         FAST)
                 .write("zpopmin", -2, Keys.FIRST, (call, out) -> pop(call, out, FIRST), FAST, TAKES)
                 .write("zpopmax", -2, Keys.FIRST, (call, out) -> pop(call, out, LAST), FAST, TAKES)

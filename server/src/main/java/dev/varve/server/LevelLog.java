@@ -10,10 +10,12 @@ final class LevelLog {
 
     private static final Logger logger = LoggerFactory.getLogger(LevelLog.class);
 
+    private final int minLevel;
     private final int maxLevel;
     private int logged = -1;
 
-    LevelLog(int maxLevel) {
+    LevelLog(int minLevel, int maxLevel) {
+        this.minLevel = minLevel;
         this.maxLevel = maxLevel;
     }
 
@@ -38,6 +40,9 @@ final class LevelLog {
         logged = level;
         if (level > maxLevel) {
             return line + ". --max-level " + maxLevel + " cannot lower the level";
+        }
+        if (level < minLevel) {
+            return line + ". --min-level " + minLevel + " is about to raise the level for good";
         }
         if (level == ClusterLevel.HIGHEST) {
             return line;

@@ -49,6 +49,7 @@ import org.jspecify.annotations.Nullable;
  *     Requests are served meanwhile. Has no effect with one processor or a heap below 128 MiB. Default: false
  * @param maxLevel the highest level to which requests may raise the store or the cluster, so that older versions can
  *     still open the data. Default: no limit
+ * @param minLevel the level to which this node raises the store or the cluster, as soon as all members allow it
  * @param zone the place whose machines may fail together, such as a rack. The replicas of a shard get different ones.
  *     Default: empty, for none
  */
@@ -76,6 +77,7 @@ public record ServerOptions(
         boolean closedWithoutUsers,
         boolean warmUp,
         int maxLevel,
+        int minLevel,
         String zone) {
 
     private static final int THREADS_MAX = 1024;
@@ -133,6 +135,11 @@ public record ServerOptions(
         }
         if (maxLevel < 0) {
             throw new IllegalArgumentException("--max-level is " + maxLevel + ", but must be at least 0");
+        }
+        bounds("--min-level", minLevel, 0, ClusterLevel.HIGHEST);
+        if (minLevel > maxLevel) {
+            throw new IllegalArgumentException("--min-level is " + minLevel + ", but --max-level is " + maxLevel
+                    + ". Leave out one of the two options");
         }
         if (firstAdministrator != null && maxLevel < ClusterLevel.USERS) {
             throw new IllegalArgumentException("--first-admin-file needs level " + ClusterLevel.USERS
@@ -218,6 +225,7 @@ public record ServerOptions(
         private boolean closedWithoutUsers;
         private boolean warmUp;
         private int maxLevel = Integer.MAX_VALUE;
+        private int minLevel;
         private String zone = "";
 
         private Builder(Path data) {
@@ -351,6 +359,11 @@ public record ServerOptions(
             return this;
         }
 
+        public Builder minLevel(int level) {
+            minLevel = level;
+            return this;
+        }
+
         @CanIgnoreReturnValue
         public Builder zone(String name) {
             zone = name;
@@ -392,6 +405,7 @@ public record ServerOptions(
                     closedWithoutUsers || firstAdministrator != null,
                     warmUp,
                     maxLevel,
+                    minLevel,
                     zone);
         }
     }

@@ -108,12 +108,12 @@ public final class VarveServer implements AutoCloseable {
      * @throws StartupException if the server cannot be started. Everything that was opened is then closed again
      */
     public static VarveServer start(ServerOptions options, Runnable onLive) {
-        return start(options, Environment.system(), onLive, new LevelLog(options.maxLevel())::look);
+        return start(options, Environment.system(), onLive, new LevelLog(options.minLevel(), options.maxLevel())::look);
     }
 
     /** Starts the server in the given environment, for tests. */
     static VarveServer start(ServerOptions options, Environment environment) {
-        return start(options, environment, () -> {}, new LevelLog(options.maxLevel())::look);
+        return start(options, environment, () -> {}, new LevelLog(options.minLevel(), options.maxLevel())::look);
     }
 
     /** Starts a server whose data are thrown away. It does not log their level, which is not that of the real data. */
@@ -147,6 +147,9 @@ public final class VarveServer implements AutoCloseable {
                     host, ofStore, sharedReads, options.readThreads(), shardWaits, options.zone(), journal.events());
             served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting, shards);
             everySecond(ports.loops(), served, levels);
+            if (options.minLevel() > 0) {
+                new MinLevel(options.minLevel(), served, ports.loops()).raise();
+            }
             boolean warmsUp = WarmUp.isWanted(options);
             http.setWarmingUp(warmsUp);
             String secret = AdminSecret.write(environment, options.data(), http.address(), options.tls() != null);

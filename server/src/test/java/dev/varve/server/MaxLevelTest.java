@@ -3,6 +3,7 @@ package dev.varve.server;
 import static dev.varve.server.RawClient.head;
 import static dev.varve.server.RawClient.put;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.server.RawClient.Answer;
 import dev.varve.server.resp.RedisSocket;
@@ -27,11 +28,11 @@ class MaxLevelTest {
     private Path directory = Path.of("");
 
     private VarveServer start(int maxLevel) {
-        return VarveServer.start(ServerOptions.builder(directory)
-                .http("127.0.0.1", 0)
-                .resp(new ClusterSettings.Address("127.0.0.1", 0))
-                .maxLevel(maxLevel)
-                .build());
+        return VarveServer.start(options().maxLevel(maxLevel).build());
+    }
+
+    private ServerOptions.Builder options() {
+        return ServerOptions.builder(directory).http("127.0.0.1", 0).resp(new ClusterSettings.Address("127.0.0.1", 0));
     }
 
     private static RedisSocket redis(VarveServer server) throws IOException {
@@ -110,6 +111,47 @@ class MaxLevelTest {
         }
     }
 
+    @Test
+    void anOlderStoreTakesTheLeastLevelWithoutARequest() throws IOException {
+        try (VarveServer server = start(ClusterLevel.REDIS);
+                RedisSocket redis = redis(server)) {
+            assertThat(redis.call("SET", "row", "1", "EX", "3600")).isEqualTo("+OK");
+        }
+        try (VarveServer server = start(Integer.MAX_VALUE);
+                RedisSocket redis = redis(server)) {
+            assertThat(redis.call("SET", "other", "1", "EX", "3600")).isEqualTo("+OK");
+            assertThat(server.store().state().clusterLevel()).isEqualTo(ClusterLevel.REDIS);
+            assertThat(server.store().state().deadlineIndex().isEmpty()).isTrue();
+        }
+        try (VarveServer server = VarveServer.start(options().minLevel(8).build());
+                RedisSocket redis = redis(server)) {
+            HttpCluster.until("the level rises", () -> server.store().state().clusterLevel() == 8);
+            assertThat(redis.call("SET", "indexed", "1", "EX", "3600")).isEqualTo("+OK");
+            assertThat(server.store().state().deadlineIndex().isEmpty()).isFalse();
+        }
+        assertThatThrownBy(() -> options().minLevel(8).maxLevel(5).build())
+                .hasMessage("--min-level is 8, but --max-level is 5. Leave out one of the two options");
+    }
+
+    @Test
+    @Tag("proof")
+    void aClusterTakesTheLeastLevelWhenAllNodesAllowIt() throws IOException {
+        AtomicInteger minLevel = new AtomicInteger();
+        try (HttpCluster cluster = new HttpCluster(
+                directory, options -> minLevel.get() == 0 ? options.maxLevel(5) : options.minLevel(minLevel.get()))) {
+            cluster.startAll();
+            minLevel.set(8);
+            restart(cluster, "a");
+            restart(cluster, "b");
+            HttpCluster.until("a put is taken", () -> cluster.status("a", EXPIRING, null, "x") == 204);
+            assertThat(cluster.call("a", "GET /v1/cluster", null, "").text()).contains("\"level\":5,");
+
+            restart(cluster, "c");
+            HttpCluster.until(
+                    "the level rises", () -> cluster.server("a").store().state().clusterLevel() == 8);
+        }
+    }
+
     private static void restart(HttpCluster cluster, String node) {
         cluster.stop(node);
         cluster.start(node);
@@ -118,12 +160,13 @@ class MaxLevelTest {
 
     @Test
     void theLogNamesEachLevelOnce() {
-        LevelLog log = new LevelLog(ClusterLevel.HIGHEST);
+        LevelLog log = new LevelLog(0, ClusterLevel.HIGHEST);
         assertThat(log.line(0)).contains("level 0", "0.1.0", "--max-level 0 prevents");
         assertThat(log.line(0)).isNull();
         assertThat(log.line(ClusterLevel.TRANSACTIONS)).contains("risen to 3", "0.2.0");
-        assertThat(new LevelLog(0).line(0)).contains("more than --max-level 0 are refused");
-        assertThat(new LevelLog(0).line(2)).contains("--max-level 0 cannot lower");
+        assertThat(new LevelLog(0, 0).line(0)).contains("more than --max-level 0 are refused");
+        assertThat(new LevelLog(0, 0).line(2)).contains("--max-level 0 cannot lower");
+        assertThat(new LevelLog(8, 8).line(5)).endsWith("--min-level 8 is about to raise the level for good");
     }
 
     @Test

@@ -10,6 +10,7 @@ import dev.varve.replication.node.ShardReplica;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.Entry;
+import dev.varve.storage.Store;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -112,6 +113,30 @@ class ShardedWritesTest {
             replies.add(client.reply());
         }
         return replies;
+    }
+
+    @Test
+    void deadlinesThatASpanningWriteSetsOrKeepsExpireInTheirShards() throws IOException {
+        try (RedisSocket client = cluster.redis(outsider)) {
+            assertThat(replies(client, "SET a-kept 1 EX 3600", "SET q-kept 1 EX 3600"))
+                    .containsOnly("+OK");
+            replies(client, "MULTI", "INCR a-kept", "INCR q-kept", "EXEC");
+            for (String key : List.of("a-kept", "q-kept")) {
+                assertThat(values(key)).containsExactly("2");
+                Store store = leaderOf(key).store();
+                long deadline = store.keyVersion(key.getBytes(UTF_8)).deadlineMicros();
+                assertThat(store.reader().newest().isIndexed(key.getBytes(UTF_8), deadline, false))
+                        .as(key)
+                        .isTrue();
+            }
+            assertThat(replies(client, "SET a-brief 1 PX 300", "SET h-brief 1 PX 300", "SET q-brief 1 PX 300"))
+                    .containsOnly("+OK");
+            replies(client, "MULTI", "PEXPIRE a-kept 300", "PEXPIRE q-kept 300", "EXEC");
+            ShardedCluster.until(
+                    "the keys are deleted",
+                    () -> values("a-brief", "h-brief", "q-brief", "a-kept", "q-kept").stream()
+                            .allMatch("-"::equals));
+        }
     }
 
     // ---- HTTP ----

@@ -39,9 +39,11 @@ final class BatchEncoder {
         CollectionChanges collections = batch.collections();
         int more = collections == null ? 0 : collections.size();
         long bytes = collections == null ? 0 : collections.sizeBytes();
+        long deadlineBytes = 0;
         for (int i = 0; i < mutations.size(); i++) {
             Mutation mutation = mutations.get(i);
-            check(mutation, CollectionChanges.isHead(batch, mutation));
+            check(mutation, CollectionChanges.isHead(batch, i));
+            deadlineBytes += mutation instanceof Mutation.PutUntil ? Long.BYTES : 0;
             bytes += sizeBytes(mutation);
         }
         boolean inParts = collections != null && collections.isInParts();
@@ -55,14 +57,14 @@ final class BatchEncoder {
                     "maxBatchBytes");
         }
         boolean distinct = mutations.size() == 1 || (collections != null && collections.isDistinct());
-        List<Mutation> effective = distinct ? mutations : effective(mutations);
+        List<Integer> effective = distinct ? null : effective(mutations);
         boolean listsEvents = collections != null && collections.listsEvents();
-        bytes += CollectionChanges.eventBytes(batch);
+        bytes += deadlineBytes + CollectionChanges.eventBytes(batch);
         FrameEncoder frames = new FrameEncoder((int) Math.min(bytes, Integer.MAX_VALUE - 16));
         boolean first = true;
-        for (int i = 0; i < effective.size(); i++) {
-            Mutation mutation = effective.get(i);
-            switch (mutation) {
+        for (int i = 0; i < (effective == null ? mutations : effective).size(); i++) {
+            int index = effective == null ? i : effective.get(i);
+            switch (mutations.get(index)) {
                 case Mutation.OfValue put ->
                     frames.put(
                             first,
@@ -70,7 +72,7 @@ final class BatchEncoder {
                             put.key(),
                             put.value(),
                             put.deadlineMicros(),
-                            CollectionChanges.isHead(batch, put));
+                            CollectionChanges.marks(batch, index));
                 case Mutation.Delete delete -> frames.delete(delete.key(), 0, listsEvents);
                 case Mutation.DeleteRange delete -> add(frames, first, delete.range());
             }
@@ -178,17 +180,18 @@ final class BatchEncoder {
     }
 
     /**
-     * The changes that a batch comes down to. First its range deletes, since a range delete in the log applies before
-     * the other changes of its write. Then the last change of each key, unless a later range delete removes the key.
+     * The indexes of the changes that a batch comes down to. First its range deletes, since a range delete in the log
+     * applies before the other changes of its write. Then the last change of each key, unless a later range delete
+     * removes the key.
      */
-    private static List<Mutation> effective(List<Mutation> mutations) {
-        List<Mutation> ranges = new ArrayList<>();
-        NavigableMap<byte[], Mutation> last = new TreeMap<>(Arrays::compareUnsigned);
-        for (Mutation mutation : mutations) {
-            switch (mutation) {
-                case Mutation.OfKey change -> last.put(change.key(), mutation);
+    private static List<Integer> effective(List<Mutation> mutations) {
+        List<Integer> ranges = new ArrayList<>();
+        NavigableMap<byte[], Integer> last = new TreeMap<>(Arrays::compareUnsigned);
+        for (int i = 0; i < mutations.size(); i++) {
+            switch (mutations.get(i)) {
+                case Mutation.OfKey change -> last.put(change.key(), i);
                 case Mutation.DeleteRange delete -> {
-                    ranges.add(delete);
+                    ranges.add(i);
                     within(last, delete.range()).clear();
                 }
             }
@@ -197,13 +200,13 @@ final class BatchEncoder {
         return ranges;
     }
 
-    private static NavigableMap<byte[], Mutation> within(NavigableMap<byte[], Mutation> changes, KeyRange range) {
+    private static NavigableMap<byte[], Integer> within(NavigableMap<byte[], Integer> changes, KeyRange range) {
         if (range.isEmpty()) {
             return new TreeMap<>(Arrays::compareUnsigned);
         }
         byte[] start = range.start();
         byte[] end = range.end();
-        NavigableMap<byte[], Mutation> part = start == null ? changes : changes.tailMap(start, true);
+        NavigableMap<byte[], Integer> part = start == null ? changes : changes.tailMap(start, true);
         return end == null ? part : part.headMap(end, false);
     }
 }

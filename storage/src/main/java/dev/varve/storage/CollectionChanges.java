@@ -7,18 +7,16 @@ import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RowKeys;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collections;
-import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The part of a {@link WriteBatch} that only the server writes: heads and rows of collections, and messages. If several
- * changes concern a row, the last one counts. Arrays are not copied. Not thread-safe.
+ * The part of a {@link WriteBatch} that only the server writes: heads and rows of collections, messages, and indexed
+ * deadlines. If several changes concern a row, the last one counts. Arrays are not copied. Not thread-safe.
  *
  * @hidden
  */
@@ -29,12 +27,16 @@ public final class CollectionChanges {
     private static final byte[] NOTHING = {};
 
     private final WriteBatch batch;
-    private final Set<Mutation> heads = Collections.newSetFromMap(new IdentityHashMap<>(2));
+
+    /** The {@link Frames#MARKS} of the first mutations of the batch. The others have none. */
+    private byte[] marks = NOTHING;
+
     private final NavigableMap<byte[], Frame> rows = new TreeMap<>(Arrays::compareUnsigned);
 
     /** Range deletes of rows, messages and events. */
     private final List<Frame> others = new ArrayList<>(0);
 
+    private long earliestIndexedMicros = Long.MAX_VALUE;
     private long sizeBytes;
     private int events;
     private long eventBytes;
@@ -67,9 +69,46 @@ public final class CollectionChanges {
     }
 
     /** Returns whether a mutation of a batch was added by {@link #putHead}. */
+    @SuppressWarnings("ReferenceEquality") // Equal mutations may have different marks.
     public static boolean isHead(WriteBatch batch, Mutation mutation) {
+        return IntStream.range(0, batch.size())
+                .anyMatch(index -> batch.mutations().get(index) == mutation && isHead(batch, index));
+    }
+
+    /** The same for the mutation at an index, in constant time. */
+    public static boolean isHead(WriteBatch batch, int index) {
+        return marks(batch, index) == Frames.ATTRIBUTES;
+    }
+
+    /** Returns whether the mutation at an index was added by {@link #putIndexed}. */
+    public static boolean isIndexed(WriteBatch batch, int index) {
+        return marks(batch, index) == Frames.INDEXED;
+    }
+
+    static int marks(WriteBatch batch, int index) {
         CollectionChanges changes = batch.collections();
-        return changes != null && changes.heads.contains(mutation);
+        return changes == null || index >= changes.marks.length ? 0 : changes.marks[index];
+    }
+
+    private void add(Mutation put, int mark) {
+        int index = batch.size();
+        if (index >= marks.length) {
+            marks = Arrays.copyOf(marks, 2 * index + 8);
+        }
+        marks[index] = (byte) mark;
+        batch.add(put);
+    }
+
+    /** Returns the earliest indexed deadline of a batch, but less than the largest number. That stands for none. */
+    public static long earliestIndexedMicros(WriteBatch batch) {
+        CollectionChanges changes = batch.collections();
+        return changes == null ? Long.MAX_VALUE : changes.earliestIndexedMicros;
+    }
+
+    /** Adds a put to the batch whose key expires without a deadline row. The store must have the level for that. */
+    public void putIndexed(byte[] key, byte[] value, long deadlineMicros) {
+        add(new Mutation.PutUntil(key, value, deadlineMicros), Frames.INDEXED);
+        earliestIndexedMicros = Math.min(earliestIndexedMicros, Math.min(deadlineMicros, Long.MAX_VALUE - 1));
     }
 
     /**
@@ -82,8 +121,7 @@ public final class CollectionChanges {
         limit("the key of a collection", key, RowKeys.KEY_BYTES_MAX);
         Mutation put =
                 deadlineMicros == 0 ? new Mutation.Put(key, value) : new Mutation.PutUntil(key, value, deadlineMicros);
-        batch.add(put);
-        heads.add(put);
+        add(put, Frames.ATTRIBUTES);
     }
 
     /** Sets a row. Its key starts with the {@linkplain RowKeys#prefix prefix} of its collection. */

@@ -87,12 +87,23 @@ public final class StoreReader {
         return newest;
     }
 
+    /** Returns a reader like {@link #newest} for one write. */
+    public EarlyKeys early() {
+        return new EarlyKeys(this, state);
+    }
+
     /** See {@link StoredKeys}. */
     @Nullable
     Stored read(int keyspace, byte[] key, long revision, boolean resident, Predicate<IndexEntry> wantsValue) {
+        return stored(keyspace, entry(keyspace, key, revision, resident, wantsValue), wantsValue);
+    }
+
+    /** See {@link StateMachine#read}. */
+    @Nullable
+    IndexEntry entry(int keyspace, byte[] key, long revision, boolean resident, Predicate<IndexEntry> wantsValue) {
         requireOpen();
         try {
-            return stored(keyspace, state.read(keyspace, key, revision, resident, wantsValue), wantsValue);
+            return state.read(keyspace, key, revision, resident, wantsValue);
         } catch (IOException e) {
             throw failure(e);
         }
@@ -121,7 +132,8 @@ public final class StoreReader {
         }
     }
 
-    private @Nullable Stored stored(int keyspace, @Nullable IndexEntry entry, Predicate<IndexEntry> wantsValue) {
+    @Nullable
+    Stored stored(int keyspace, @Nullable IndexEntry entry, Predicate<IndexEntry> wantsValue) {
         if (entry != null && entry.isCold()) {
             return Stored.COLD;
         }

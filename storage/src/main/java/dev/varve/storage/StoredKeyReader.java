@@ -35,6 +35,20 @@ final class StoredKeyReader implements StoredKeys {
     }
 
     @Override
+    public @Nullable Boolean isIndexed(byte[] key, long deadlineMicros, boolean resident) {
+        long revision = snapshot == null ? StoreReader.NOW : snapshot.revision();
+        return isIndexed(reader.entry(Frames.USER, key, revision, resident, entry -> false), deadlineMicros);
+    }
+
+    /** Returns the result of {@link StoredKeys#isIndexed} for the entry of a key. */
+    static @Nullable Boolean isIndexed(@Nullable IndexEntry entry, long deadlineMicros) {
+        if (entry != null && entry.isCold()) {
+            return null;
+        }
+        return entry != null && entry.isIndexed() && entry.deadlineMicros() == deadlineMicros;
+    }
+
+    @Override
     public void expect(List<byte[]> keys) {
         reader.expect(keys);
     }

@@ -32,6 +32,14 @@ public interface StoredKeys {
     @Nullable
     Stored find(byte[] key, boolean resident);
 
+    /**
+     * Returns whether a key has this deadline, and expires without a deadline row. A resident read returns null if it
+     * would have to wait.
+     */
+    default @Nullable Boolean isIndexed(byte[] key, long deadlineMicros, boolean resident) {
+        return false;
+    }
+
     /** Announces point reads of some keys. These may then take less time together. */
     default void expect(List<byte[]> keys) {}
 

@@ -22,6 +22,7 @@ import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.format.TableFooter;
 import dev.varve.storage.format.ValueSegmentFooter;
+import dev.varve.storage.index.DeadlineSpan;
 import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
@@ -231,17 +232,28 @@ class GoldenFormatTest {
                 StoreFile file = files.create(DIRECTORY.resolve(name.toString()))) {
             TableWriter writer = new TableWriter(file, STORE, name.id(), log.segments(), Codec.LZ4);
             byte[] red = bytes("red");
-            add(
-                    writer,
-                    "apple",
-                    new IndexEntry(EntryKind.INLINE, 3, 0, red.length, 0x01020304, red, TIME_MICROS, false));
+            add(writer, "apple", new IndexEntry(EntryKind.INLINE, 3, 0, red.length, 0x01020304, red, TIME_MICROS, 0));
             add(
                     writer,
                     "pear",
-                    new IndexEntry(EntryKind.POINTER, 4, LogPosition.of(0, 64), 300, 7, null, TIME_MICROS, false));
+                    new IndexEntry(EntryKind.POINTER, 4, LogPosition.of(0, 64), 300, 7, null, TIME_MICROS, 0));
             writer.finish();
         }
         GoldenFile.compare("format-table-deadlines.txt", tableDump(name));
+    }
+
+    @Test
+    void aTableWithIndexedDeadlines() throws IOException {
+        FileName name = new FileName(FileKind.TABLE, FileName.id(ORIGIN, 3));
+        try (Log log = openLog();
+                StoreFile file = files.create(DIRECTORY.resolve(name.toString()))) {
+            TableWriter writer = new TableWriter(file, STORE, name.id(), log.segments(), Codec.LZ4);
+            byte[] red = bytes("red");
+            add(writer, "apple", new IndexEntry(EntryKind.INLINE, 3, 0, 3, 7, red, TIME_MICROS + 1, Frames.INDEXED));
+            add(writer, "plum", new IndexEntry(EntryKind.INLINE, 4, 0, 3, 8, red, TIME_MICROS, Frames.INDEXED));
+            writer.finish();
+        }
+        GoldenFile.compare("format-table-indexed.txt", tableDump(name));
     }
 
     private String tableDump(FileName name) throws IOException {
@@ -325,7 +337,19 @@ class GoldenFormatTest {
                 9,
                 new TreeMap<>(Map.of(segment, 1345L)));
         TableInfo withRanges = new TableInfo(
-                FileName.id(ORIGIN, 4), 300, 0, 0, 2, bytes("\0apple"), bytes("\1"), 4, 8, SegmentBytes.NONE, 250, 0);
+                FileName.id(ORIGIN, 4),
+                300,
+                0,
+                0,
+                2,
+                bytes("\0apple"),
+                bytes("\1"),
+                4,
+                8,
+                SegmentBytes.NONE,
+                250,
+                0,
+                DeadlineSpan.NONE);
         byte[] configuration = new byte[] {1, 2, 'n', '1', 0, 0, 0};
         ManifestEdit.Identity identity = new ManifestEdit.Identity(0x2122_2324_2526_2728L, ORIGIN, TIME_MICROS, "n1");
         try (Manifest manifest = Manifest.create(files, DIRECTORY, STORE, identity)) {

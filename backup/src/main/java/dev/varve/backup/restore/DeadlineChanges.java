@@ -4,12 +4,12 @@ import static java.util.Objects.requireNonNull;
 
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
-import dev.varve.commands.DeadlineRow;
 import dev.varve.commands.collections.Head;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.engine.StoreRestore;
+import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -21,74 +21,113 @@ import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
 
 /**
- * Applies a {@link DeadlinePolicy} to a replayed store. Only keys with a deadline row ever expire, so it walks these
- * rows. A row can be stale, so each is checked against its key.
+ * Applies a {@link DeadlinePolicy} to a replayed store. A key expires only if its deadline is indexed, or has a row. A
+ * row can be stale, so each is checked against its key.
  */
 final class DeadlineChanges {
 
     private static final int WRITE_BYTES = 256 << 10;
     private static final byte[] NOTHING = {};
 
+    private final ReplayedStore replayed;
     private final StoreRestore store;
+    private final DeadlinePolicy policy;
+    private final ProgressListener progress;
+
+    /** The cluster time of the store after its jump to the present. */
+    private long storeMicros;
+
     private FrameEncoder frames = new FrameEncoder(WRITE_BYTES);
     private long deletedKeys;
     private long expiringKeys;
 
-    private DeadlineChanges(StoreRestore store) {
-        this.store = store;
+    private DeadlineChanges(ReplayedStore replayed, DeadlinePolicy policy, ProgressListener progress) {
+        this.replayed = replayed;
+        this.store = replayed.store();
+        this.policy = policy;
+        this.progress = progress;
     }
 
     static DeadlineChanges apply(ReplayedStore replayed, DeadlinePolicy policy, ProgressListener progress)
             throws IOException {
-        DeadlineChanges changes = new DeadlineChanges(replayed.store());
-        if (!SystemTable.DEADLINES.isEmpty(replayed.store().state())) {
+        DeadlineChanges changes = new DeadlineChanges(replayed, policy, progress);
+        StateMachine state = replayed.store().state();
+        boolean hasIndexed = !state.deadlineIndex().isEmpty();
+        if (hasIndexed || !SystemTable.DEADLINES.isEmpty(state)) {
             progress.begin("Checking deadlines", -1, ProgressListener.Unit.ITEMS);
-            changes.change(policy, replayed.momentMicros(), replayed.nowMicros(), progress);
+            changes.change(state, hasIndexed);
         }
         return changes;
     }
 
-    private void change(DeadlinePolicy policy, long momentMicros, long nowMicros, ProgressListener progress)
-            throws IOException {
-        StateMachine state = store.state();
-        long storeMicros = store.jumpTo(nowMicros);
+    private void change(StateMachine state, boolean hasIndexed) throws IOException {
+        storeMicros = store.jumpTo(replayed.nowMicros());
         try (RangeReader rows = SystemTable.DEADLINES.rows(state)) {
             // The old rows go first. A stale row can have the same key as a new one.
-            byte[] end = policy == DeadlinePolicy.KEEP ? DeadlineRow.of(nowMicros + 1) : SystemTable.DEADLINES.end();
+            byte[] end = policy == DeadlinePolicy.KEEP
+                    ? DeadlineRow.of(replayed.nowMicros() + 1)
+                    : SystemTable.DEADLINES.end();
             store.write(SystemTable.DEADLINES.deleteBefore(end, new FrameEncoder(0)));
             for (RangeItem row = rows.next(); row != null; row = rows.next()) {
-                Pause.checkInterrupt();
-                progress.advance(1);
-                byte[] key = DeadlineRow.key(row.key());
-                long deadline = DeadlineRow.deadlineMicros(row.key());
-                IndexEntry entry = state.entry(Frames.USER, key, false);
-                if (entry != null && entry.attributes() && fieldsDueMicros(state, key, entry) == deadline) {
-                    add(FrameKind.PUT, Frames.SYSTEM, row.key()); // The fields of a hash keep their deadlines.
-                    writeIfLarger(WRITE_BYTES);
-                }
-                if (entry == null || entry.deadlineMicros() != deadline || entry.revision() > rows.revision()) {
-                    continue;
-                }
-                long left = policy.leftMicros(deadline, momentMicros, nowMicros);
-                if (left <= 0) {
-                    add(FrameKind.DELETE, Frames.USER, key);
-                    if (entry.attributes()) {
-                        deleteRows(state, key, rows.revision());
-                    }
-                    deletedKeys += deadline > momentMicros ? 1 : 0; // The others had already ended at the moment.
-                } else {
-                    expiringKeys++;
-                    if (policy == DeadlinePolicy.EXTEND) {
-                        StateMachine.Found found = requireNonNull(state.get(Frames.USER, key, rows.revision(), false));
-                        long extended = storeMicros + left;
-                        frames.put(frames.frames() == 0, Frames.USER, key, found.value(), extended, found.attributes());
-                        add(FrameKind.PUT, Frames.SYSTEM, DeadlineRow.of(extended, key));
-                    }
-                }
-                writeIfLarger(WRITE_BYTES);
+                changeByRow(state, row.key(), rows.revision());
+            }
+            if (hasIndexed) {
+                changeIndexed(state, rows.revision());
             }
             writeIfLarger(0);
         }
+    }
+
+    private void changeByRow(StateMachine state, byte[] row, long revision) throws IOException {
+        Pause.checkInterrupt();
+        progress.advance(1);
+        byte[] key = DeadlineRow.key(row);
+        long deadline = DeadlineRow.deadlineMicros(row);
+        IndexEntry entry = state.entry(Frames.USER, key, false);
+        if (entry != null && entry.attributes() && fieldsDueMicros(state, key, entry) == deadline) {
+            add(FrameKind.PUT, Frames.SYSTEM, row); // The fields of a hash keep their deadlines.
+            writeIfLarger(WRITE_BYTES);
+        }
+        if (entry != null && entry.deadlineMicros() == deadline && entry.revision() <= revision && !entry.isIndexed()) {
+            changeKey(state, key, entry, revision);
+        }
+    }
+
+    /** Walks the keys in their own order, which takes less time than a lookup for each deadline. */
+    private void changeIndexed(StateMachine state, long revision) throws IOException {
+        try (RangeReader keys =
+                state.index(IndexKey.of(Frames.USER, NOTHING), IndexKey.endOf(Frames.USER), true, revision)) {
+            for (RangeItem key = keys.next(); key != null; key = keys.next()) {
+                Pause.checkInterrupt();
+                progress.advance(1);
+                if (key.entry().isIndexed()) {
+                    changeKey(state, key.key(), key.entry(), revision);
+                }
+            }
+        }
+    }
+
+    private void changeKey(StateMachine state, byte[] key, IndexEntry entry, long revision) throws IOException {
+        long deadline = entry.deadlineMicros();
+        long left = policy.leftMicros(deadline, replayed.momentMicros(), replayed.nowMicros());
+        if (left <= 0) {
+            add(FrameKind.DELETE, Frames.USER, key);
+            if (entry.attributes()) {
+                deleteRows(state, key, revision);
+            }
+            deletedKeys += deadline > replayed.momentMicros() ? 1 : 0; // The others had already ended at the moment.
+        } else {
+            expiringKeys++;
+            if (policy == DeadlinePolicy.EXTEND) {
+                StateMachine.Found found = requireNonNull(state.get(Frames.USER, key, revision, false));
+                long extended = storeMicros + left;
+                frames.put(frames.frames() == 0, Frames.USER, key, found.value(), extended, entry.marks());
+                if (!entry.isIndexed()) {
+                    add(FrameKind.PUT, Frames.SYSTEM, DeadlineRow.of(extended, key));
+                }
+            }
+        }
+        writeIfLarger(WRITE_BYTES);
     }
 
     private static long fieldsDueMicros(StateMachine state, byte[] key, IndexEntry head) throws IOException {

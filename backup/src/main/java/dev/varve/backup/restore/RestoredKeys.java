@@ -5,7 +5,6 @@ import static java.util.Objects.requireNonNull;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.OpenRepository;
-import dev.varve.commands.DeadlineRow;
 import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
@@ -17,6 +16,7 @@ import dev.varve.storage.StoreReader;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.files.NodeRestore;
+import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.io.Environment;
@@ -239,7 +239,7 @@ public final class RestoredKeys implements Closeable {
         for (RangeItem item = open.keys.next(); item != null; item = open.keys.next()) {
             long deadline = item.entry().deadlineMicros();
             // A program can give a key a deadline without a row. Such a key never expires.
-            if (deadline == 0 || open.state.entry(Frames.SYSTEM, DeadlineRow.of(deadline, item.key()), false) == null) {
+            if (deadline == 0 || !(item.entry().isIndexed() || hasRow(item.key(), deadline))) {
                 return key(item, 0);
             }
             if (deadline > open.replayed.momentMicros()) {
@@ -247,6 +247,10 @@ public final class RestoredKeys implements Closeable {
             }
         }
         return null;
+    }
+
+    private boolean hasRow(byte[] key, long deadlineMicros) throws IOException {
+        return open.state.entry(Frames.SYSTEM, DeadlineRow.of(deadlineMicros, key), false) != null;
     }
 
     /** Starts again before the first key. */

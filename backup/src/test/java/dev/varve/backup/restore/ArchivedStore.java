@@ -13,7 +13,6 @@ import dev.varve.backup.tasks.BackupCreation;
 import dev.varve.backup.tasks.BackupRun;
 import dev.varve.backup.tasks.Destination;
 import dev.varve.backup.tasks.TaskContext;
-import dev.varve.commands.DeadlineRow;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Order;
 import dev.varve.storage.Store;
@@ -21,6 +20,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -129,6 +129,12 @@ final class ArchivedStore implements AutoCloseable {
                 .add(FrameKind.PUT, true, Frames.USER, bytes(key), bytes(key.repeat(100)), deadline)
                 .add(FrameKind.PUT, false, Frames.SYSTEM, DeadlineRow.of(deadline, bytes(key)), NOTHING));
         return deadline;
+    }
+
+    /** Puts a key with an indexed deadline, which has no row. */
+    void putIndexedFor(String key, Duration ttl) {
+        long deadline = store.state().log().clock().micros() + ttl.toNanos() / 1_000;
+        write(new FrameEncoder(0).put(true, Frames.USER, bytes(key), bytes(key.repeat(100)), deadline, Frames.INDEXED));
     }
 
     /** Puts the head of a set with a deadline and its deadline row, and one row of the set. Returns that row's key. */

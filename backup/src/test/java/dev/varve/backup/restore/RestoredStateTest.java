@@ -11,7 +11,6 @@ import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.restore.ArchivedStore.Restored;
 import dev.varve.commands.Command;
-import dev.varve.commands.DeadlineRow;
 import dev.varve.commands.LocalSequencer;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
@@ -28,7 +27,9 @@ import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.engine.ClusterTime;
+import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -188,6 +189,37 @@ class RestoredStateTest {
             assertThat(restored.result().deletedKeys()).isEqualTo(1);
             assertThat(restored.result().expiringKeys()).isEqualTo(1);
             assertThat(left(restored, "week")).isEqualTo(ofDays(6).minusMinutes(10));
+        }
+    }
+
+    @Test
+    void indexedDeadlinesFollowEachPolicyAndStayIndexed() throws IOException {
+        source.putIndexedFor("hour", ofHours(1));
+        source.start();
+        source.putIndexedFor("week", ofDays(7));
+        source.putFor("renewed", ofHours(1));
+        source.putIndexedFor("renewed", ofDays(7));
+        source.putIndexedFor("overdue", ofMinutes(1));
+        source.putIndexedFor("late", ofMinutes(-1));
+        source.pass(ofMinutes(10));
+        source.archive();
+        source.pass(ofDays(1));
+        for (DeadlinePolicy policy : DeadlinePolicy.values()) {
+            try (Restored restored = restore(policy)) {
+                List<String> expected = switch (policy) {
+                    case KEEP -> List.of("renewed", "week");
+                    case EXTEND -> List.of("hour", "renewed", "week");
+                    default -> List.of();
+                };
+                assertThat(restored.keys()).as("%s", policy).isEqualTo(expected);
+                assertThat(restored.result().expiringKeys()).isEqualTo(expected.size());
+                assertThat(restored.result().deletedKeys()).isEqualTo(3 - expected.size());
+                StateMachine state = restored.store().state();
+                assertThat(state.deadlineIndex()
+                                .read(DeadlineRow.of(state.log().clock().micros()), Long.MAX_VALUE, 10, true)
+                                .keys())
+                        .hasSameSizeAs(expected);
+            }
         }
     }
 

@@ -236,7 +236,7 @@ public final class InspectCommand implements Callable<Integer> {
                     key(IndexKey.of(frame.keyspace(), frame.key())),
                     frame.originalLength(),
                     frame.codec() == Frames.NO_CODEC ? "" : ", compressed to " + frame.valueLength(),
-                    marks(frame.hasAttributes(), frame.deadlineMicros())));
+                    marks(frame.marks(), frame.deadlineMicros())));
         }
     }
 
@@ -265,7 +265,7 @@ public final class InspectCommand implements Callable<Integer> {
                     "into shard " + SplitMark.decode(frame.value()).child();
                 default ->
                     key(IndexKey.of(frame.keyspace(), frame.key())) + ", " + frame.valueLength() + " bytes"
-                            + marks(frame.hasAttributes(), frame.deadlineMicros());
+                            + marks(frame.marks(), frame.deadlineMicros());
             };
             console.println(
                     String.format(Locale.ROOT, "            %s %-6s %s", frame.first() ? "+" : " ", kind, what));
@@ -325,7 +325,7 @@ public final class InspectCommand implements Callable<Integer> {
                         case EntryKind.INLINE -> entry.valueLength() + " bytes, inline";
                         default -> "deleted";
                     },
-                    marks(entry.attributes(), entry.deadlineMicros())));
+                    marks(entry.marks(), entry.deadlineMicros())));
             return ++shown[0] < limit;
         });
     }
@@ -368,9 +368,10 @@ public final class InspectCommand implements Callable<Integer> {
                         + HexFormat.of().formatHex(rowKey, prefix, rowKey.length);
     }
 
-    private static String marks(boolean isHead, long deadlineMicros) {
-        return (isHead ? ", head of a collection" : "")
-                + (deadlineMicros == 0 ? "" : ", deadline " + time(deadlineMicros));
+    private static String marks(int marks, long deadlineMicros) {
+        return (marks == Frames.ATTRIBUTES ? ", head of a collection" : "")
+                + (deadlineMicros == 0 ? "" : ", deadline " + time(deadlineMicros))
+                + (marks == Frames.INDEXED ? " (indexed)" : "");
     }
 
     private static String time(long micros) {

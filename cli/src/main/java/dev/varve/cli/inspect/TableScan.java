@@ -45,7 +45,7 @@ final class TableScan {
      * @param codec how the value is compressed where it stands
      * @param storedLength its length there
      * @param deadlineMicros deadline of the key, or 0
-     * @param attributes true if the value is the head of a collection
+     * @param marks see {@link Frames#MARKS}
      */
     record Entry(
             byte[] indexKey,
@@ -58,7 +58,7 @@ final class TableScan {
             int codec,
             int storedLength,
             long deadlineMicros,
-            boolean attributes) {
+            int marks) {
 
         /** An entry whose value does not stand elsewhere. */
         Entry(
@@ -68,7 +68,7 @@ final class TableScan {
                 int valueLength,
                 int checksum,
                 long deadlineMicros,
-                boolean attributes) {
+                int marks) {
             this(
                     indexKey,
                     kind,
@@ -80,7 +80,7 @@ final class TableScan {
                     Frames.NO_CODEC,
                     valueLength,
                     deadlineMicros,
-                    attributes);
+                    marks);
         }
     }
 
@@ -98,6 +98,9 @@ final class TableScan {
     private final List<Long> segments = new ArrayList<>();
     private final RangeTombstones rangeTombstones;
     private final @Nullable BloomFilter filter;
+
+    /** Has the root and the levels of the tree of deadlines; null if there is none. */
+    private @Nullable TableFooter deadlines;
 
     private byte @Nullable [] lastKey;
     private long lastRevision;
@@ -137,6 +140,9 @@ final class TableScan {
         for (boolean found = meta.first(); found; found = meta.next()) {
             String block = new String(meta.keyBytes(), 0, meta.keyLength(), StandardCharsets.UTF_8);
             metaBlocks.put(block, block(handle(meta)));
+            if (block.equals(TableFooter.DEADLINES)) {
+                deadlines = footer.withTree(meta);
+            }
         }
         ByteBuffer properties = metaBlocks.get(TableFooter.PROPERTIES);
         if (properties == null) {
@@ -183,6 +189,20 @@ final class TableScan {
         walk(footer.root(), footer.indexLevels(), null, visitor);
         if (!ended && !incomplete && entries != footer.entries()) {
             findings.damage(name.toString(), 0, "it has " + entries + " entries and should have " + footer.entries());
+        }
+        if (!ended && deadlines != null) {
+            verifyTree(deadlines.root(), deadlines.indexLevels());
+        }
+    }
+
+    private void verifyTree(BlockHandle handle, int level) throws IOException {
+        try {
+            BlockCursor cursor = cursor(handle);
+            for (boolean found = level > 0 && cursor.first(); found; found = cursor.next()) {
+                verifyTree(handle(cursor), level - 1);
+            }
+        } catch (CorruptionException e) {
+            findings.damage(e);
         }
     }
 
@@ -235,7 +255,7 @@ final class TableScan {
             }
             long revision = VarInt.get(payload);
             long deadline = (flags & Frames.EXPIRES) == 0 ? 0 : payload.getLong();
-            boolean attributes = (flags & Frames.ATTRIBUTES) != 0;
+            int marks = flags & Frames.MARKS;
             return switch (kind) {
                 case EntryKind.POINTER -> {
                     int segment = VarInt.getInt(payload, segments.size() - 1);
@@ -255,13 +275,13 @@ final class TableScan {
                             codec,
                             stored,
                             deadline,
-                            attributes);
+                            marks);
                 }
                 case EntryKind.INLINE -> {
                     int checksum = payload.getInt();
-                    yield new Entry(key, kind, revision, payload.remaining(), checksum, deadline, attributes);
+                    yield new Entry(key, kind, revision, payload.remaining(), checksum, deadline, marks);
                 }
-                case EntryKind.TOMBSTONE -> new Entry(key, kind, revision, 0, 0, 0, false);
+                case EntryKind.TOMBSTONE -> new Entry(key, kind, revision, 0, 0, 0, 0);
                 default -> throw cursor.damagedEntry("its kind " + kind + " is unknown");
             };
         } catch (IllegalArgumentException | BufferUnderflowException e) {

@@ -397,7 +397,7 @@ final class Verification implements AutoCloseable {
             if (!Arrays.equals(frame.key(), key)
                     || frame.keyspace() != IndexKey.keyspace(entry.indexKey())
                     || frame.codec() != entry.codec()
-                    || frame.hasAttributes() != entry.attributes()
+                    || frame.marks() != entry.marks()
                     || frame.deadlineMicros() != entry.deadlineMicros()
                     || logged(frame) != entry.checksum()) {
                 throw new CorruptionException(
@@ -420,7 +420,7 @@ final class Verification implements AutoCloseable {
                         frame.key(),
                         frame.originalValue(),
                         frame.deadlineMicros(),
-                        frame.hasAttributes())
+                        frame.marks())
                 .payload()
                 .getInt(0);
     }

@@ -208,6 +208,14 @@ public final class ServeCommand implements Callable<Integer> {
     private int maxLevel = Integer.MAX_VALUE;
 
     @Option(
+            names = "--min-level",
+            paramLabel = "N",
+            description =
+                    "Raise the level of the data to N once all nodes can read it. Versions that cannot read N will not"
+                            + " open the data again. Level 8 makes writes with a time to live faster. Default: 0.")
+    private int minLevel;
+
+    @Option(
             names = "--memory",
             paramLabel = "SIZE",
             converter = Sizes.class,
@@ -433,6 +441,7 @@ public final class ServeCommand implements Callable<Integer> {
                     .tls(certificate.files())
                     .insecure(insecure)
                     .maxLevel(maxLevel)
+                    .minLevel(minLevel)
                     .zone(zone)
                     .firstAdministrator(firstAdmin == null ? null : FirstAdminFile.read(firstAdmin, data))
                     .closedWithoutUsers(firstAdmin != null)

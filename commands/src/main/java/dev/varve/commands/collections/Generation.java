@@ -46,7 +46,7 @@ public final class Generation {
         return Objects.requireNonNull(KeyRange.prefix(prefix).end());
     }
 
-    byte[] rowKey(byte[] suffix) {
+    public byte[] rowKey(byte[] suffix) {
         byte[] rowKey = Arrays.copyOf(prefix, prefix.length + suffix.length);
         System.arraycopy(suffix, 0, rowKey, prefix.length, suffix.length);
         return rowKey;

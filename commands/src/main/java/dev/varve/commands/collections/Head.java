@@ -120,6 +120,11 @@ public final class Head {
         return patch;
     }
 
+    /** Returns whether the head lists the rows. */
+    public boolean isSmall() {
+        return entriesOffset >= 0;
+    }
+
     /** Returns the number of rows. */
     public long count() {
         return count;

@@ -63,7 +63,7 @@ public record Expiry(Kind kind, long micros) {
      *
      * @param present the deadline until now
      */
-    long deadline(long present, Times times) {
+    public long deadline(long present, Times times) {
         return switch (kind) {
             case NEVER -> 0;
             case KEEP -> present;

@@ -31,6 +31,11 @@ public interface Operation {
         return keys();
     }
 
+    /** Returns the suffixes of rows that the operation will look up in its only key, so that this is done early. */
+    default List<byte[]> suffixes(int countMax) {
+        return List.of();
+    }
+
     /** Returns whether the result can contain a stored value. */
     default boolean returnsValue() {
         return false;
@@ -201,6 +206,14 @@ public interface Operation {
         /** Sets a value whatever the key is. */
         public Set(byte[] key, byte[] value, Expiry expiry) {
             this(key, value, expiry, Only.ALWAYS, null, false);
+        }
+
+        /** Returns whether neither the change nor the result depends on what the key holds. */
+        public boolean isBlind() {
+            return only == Only.ALWAYS
+                    && !returnsOld
+                    && expiry.kind() != Expiry.Kind.KEEP
+                    && expiry.kind() != Expiry.Kind.LATER;
         }
 
         /** Returns whether this sets a value with a time to live, whatever the key is, and returns nothing. */

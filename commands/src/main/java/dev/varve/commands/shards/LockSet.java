@@ -93,6 +93,8 @@ public final class LockSet implements AutoCloseable {
         @Nullable
         Stored stored = Stored.COLD;
 
+        boolean isIndexed;
+
         Shown(byte[] key) {
             this.key = key;
         }
@@ -370,6 +372,7 @@ public final class LockSet implements AutoCloseable {
                 for (int i = 0; i < keys.size(); i++) {
                     Stored found = locked.keys().get(i);
                     keys.get(i).stored = found == null ? null : kept(found);
+                    keys.get(i).isIndexed = locked.indexed().get(i);
                     missingBytes += Math.max(0, keys.get(i).missingBytes());
                 }
                 return true;
@@ -421,6 +424,12 @@ public final class LockSet implements AutoCloseable {
     synchronized @Nullable Optional<Stored> shown(byte[] key) {
         Shown known = shown.get(key);
         return known == null ? null : Optional.ofNullable(known.stored);
+    }
+
+    /** Returns whether the lock of a key has shown an indexed deadline. */
+    synchronized boolean isIndexed(byte[] key) {
+        Shown known = shown.get(key);
+        return known != null && known.isIndexed;
     }
 
     /**

@@ -64,6 +64,15 @@ public final class RemoteKeys implements StoredKeys {
         return found == null ? null : withoutValue(found);
     }
 
+    @Override
+    public @Nullable Boolean isIndexed(byte[] key, long deadlineMicros, boolean resident) {
+        Stored found = locked(key, resident);
+        if (found != null && found.isCold()) {
+            return null;
+        }
+        return found != null && found.deadlineMicros() == deadlineMicros && locks.isIndexed(key);
+    }
+
     public static Stored withoutValue(Stored key) {
         return key.value() == null
                 ? key

@@ -2,6 +2,7 @@ package dev.varve.commands.shards;
 
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
+import java.util.BitSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -21,9 +22,15 @@ public sealed interface ShardReply {
      * @param revision a revision of the shard that includes these writes
      * @param keys one for each key of the request: null if it is absent or has expired, and {@link Stored#COLD} if it
      *     cannot be read. Short values are included
+     * @param indexed the positions of the keys whose deadlines are indexed
      */
-    record Locked(LockId lock, Descriptor descriptor, long revision, List<@Nullable Stored> keys)
-            implements ShardReply {}
+    record Locked(LockId lock, Descriptor descriptor, long revision, List<@Nullable Stored> keys, BitSet indexed)
+            implements ShardReply {
+
+        public Locked(LockId lock, Descriptor descriptor, long revision, List<@Nullable Stored> keys) {
+            this(lock, descriptor, revision, keys, new BitSet(0));
+        }
+    }
 
     /**
      * The lock still waits.

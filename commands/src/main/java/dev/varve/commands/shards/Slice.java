@@ -63,8 +63,7 @@ public record Slice(byte[] frames, boolean shrinks) {
     public static void copy(FrameCursor frame, FrameEncoder write) {
         boolean first = write.frames() == 0;
         if (frame.kind() == FrameKind.PUT) {
-            write.put(
-                    first, frame.keyspace(), frame.key(), frame.value(), frame.deadlineMicros(), frame.hasAttributes());
+            write.put(first, frame.keyspace(), frame.key(), frame.value(), frame.deadlineMicros(), frame.marks());
         } else {
             write.add(frame.kind(), first, frame.keyspace(), frame.key(), frame.value(), frame.deadlineMicros());
         }

@@ -45,7 +45,7 @@ public final class Names {
     }
 
     /** Returns the suffix that finds a member by its name. */
-    static byte[] suffix(byte[] name) {
+    public static byte[] suffix(byte[] name) {
         CRC32C crc = new CRC32C();
         crc.update(name);
         byte[] shortened = shortened(name);

@@ -10,6 +10,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -158,6 +159,7 @@ public final class ShardCodec {
                 for (Stored key : locked.keys()) {
                     stored(out, key);
                 }
+                out.longBytes(locked.indexed().toByteArray());
             }
             case ShardReply.Waiting waiting -> out.u8(WAITING).i32(waiting.idleMillis());
             case ShardReply.Entries entries -> {
@@ -191,7 +193,11 @@ public final class ShardCodec {
         return switch (kind) {
             case LOCKED ->
                 new ShardReply.Locked(
-                        lock(in), CommandCodec.descriptor(in), CommandCodec.revision(in), lockedKeys(in, request));
+                        lock(in),
+                        CommandCodec.descriptor(in),
+                        CommandCodec.revision(in),
+                        lockedKeys(in, request),
+                        BitSet.valueOf(in.longBytes()));
             case WAITING -> new ShardReply.Waiting(in.i32());
             case ENTRIES -> new ShardReply.Entries(list(in, () -> item(in)), flag(in));
             case DONE -> new ShardReply.Done(CommandCodec.revision(in));

@@ -22,6 +22,7 @@ import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.function.Consumer;
@@ -62,7 +63,8 @@ class ShardCodecTest {
             new ShardRequest.Raise(8));
 
     private static final List<ShardReply> REPLIES = List.of(
-            new ShardReply.Locked(LOCK, DESCRIPTOR, 8, Arrays.asList(null, Stored.COLD, HEAD)),
+            new ShardReply.Locked(
+                    LOCK, DESCRIPTOR, 8, Arrays.asList(null, Stored.COLD, HEAD), BitSet.valueOf(new long[] {4})),
             new ShardReply.Waiting(8),
             new ShardReply.Entries(
                     List.of(new ShardReply.Item(A, HEAD), new ShardReply.Item(B, new Stored(6, 0, false, 900, null))),

@@ -118,7 +118,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
         plain = write != null;
         raisesLevel = false;
         if (write == null) {
-            if (hasLevel) {
+            if (hasLevel && !onlySets()) {
                 choose(Task.Form.CALL);
             }
             write = operations(hasLevel);
@@ -133,6 +133,20 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
                 .server()
                 .keys()
                 .write(first.caller, write, new WriteTerms(null, null, deadlineNanos - MARGIN_NANOS), this);
+    }
+
+    /** Returns whether all commands are such as {@code SET EX}. In their direct form the leader need not read. */
+    private boolean onlySets() {
+        for (int i = 0; i < commands.size(); i++) {
+            PipedCommand command = commands.get(i);
+            List<Operation> own = command.submitted.operations();
+            for (int j = 0; j < own.size(); j++) {
+                if (!(command.task instanceof RedisCall && own.get(j) instanceof Operation.Set set && set.isBlind())) {
+                    return false;
+                }
+            }
+        }
+        return true;
     }
 
     private void choose(Task.Form form) {

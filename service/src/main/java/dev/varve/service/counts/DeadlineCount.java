@@ -1,18 +1,21 @@
 package dev.varve.service.counts;
 
-import dev.varve.commands.DeadlineRow;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.Stored;
+import dev.varve.storage.engine.DeadlineIndex;
 import dev.varve.storage.engine.KeySample;
+import dev.varve.storage.format.DeadlineRow;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.DoubleAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Estimates how many keys of some ranges have a deadline, from the {@linkplain DeadlineRow deadline rows} of the whole
  * store. A plain put or delete leaves the row of its key behind, so the count looks the keys up: the first thousands
- * one by one, and later one for a growing group. Not thread-safe.
+ * one by one, and later one for a growing group. A sample of the {@link DeadlineIndex} adds the keys without rows. Not
+ * thread-safe.
  */
 final class DeadlineCount implements KeySample.Visitor {
 
@@ -25,10 +28,13 @@ final class DeadlineCount implements KeySample.Visitor {
     /** A count that has passed so many useless rows is not repeated for a while. */
     private static final long COSTLY_ROWS = 1_000_000;
 
+    private static final int INDEXED_SAMPLE_KEYS = 8192;
+
     private static final long REST_MICROS = TimeUnit.MINUTES.toMicros(1);
 
     private final Store store;
     private final List<KeyRange> ranges;
+    private final long nowMicros;
     private final Drift drift;
 
     /** Null when the count is complete. */
@@ -46,6 +52,7 @@ final class DeadlineCount implements KeySample.Visitor {
     DeadlineCount(Store store, List<KeyRange> ranges, long nowMicros) {
         this.store = store;
         this.ranges = ranges;
+        this.nowMicros = nowMicros;
         this.drift = new Drift(nowMicros);
         this.sample = store.state().sampleNotes(DeadlineRow.of(nowMicros + 1), DeadlineRow.end(), this);
     }
@@ -55,8 +62,22 @@ final class DeadlineCount implements KeySample.Visitor {
         if (sample != null && !store.reader().read(sample, Count.STEP_ENTRIES)) {
             sample = null;
             closeGroup();
+            countIndexed();
         }
         return sample != null;
+    }
+
+    private void countIndexed() {
+        long withRows = keys;
+        DoubleAdder indexed = new DoubleAdder();
+        store.state().deadlineIndex().sample(INDEXED_SAMPLE_KEYS, (key, deadline, weight) -> {
+            if (deadline > nowMicros && Tally.contains(ranges, key)) {
+                indexed.add(weight);
+                long counted = withRows + Math.round(indexed.sum());
+                drift.expiring(deadline, counted - keys);
+                keys = counted;
+            }
+        });
     }
 
     @Override

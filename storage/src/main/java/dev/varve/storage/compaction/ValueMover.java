@@ -238,7 +238,7 @@ final class ValueMover {
                 && frame.keyspace() == IndexKey.keyspace(row.key)
                 && Arrays.equals(key, 0, key.length, row.key, prefix, row.key.length)
                 && frame.codec() == entry.codec()
-                && frame.hasAttributes() == entry.attributes()
+                && frame.marks() == entry.marks()
                 && frame.deadlineMicros() == entry.deadlineMicros()
                 && frame.originalLength() == entry.valueLength()
                 && (frame.codec() != Frames.NO_CODEC || frame.plainChecksum() == entry.checksum());

@@ -118,7 +118,7 @@ public final class ClusterTime {
                 IndexKey.of(Frames.SYSTEM, new byte[] {DEADLINES + 1}),
                 true,
                 revision)) {
-            return rows.next() != null;
+            return rows.next() != null || !state.deadlineIndex().isEmpty();
         } catch (IOException e) {
             return true; // Damage is reported elsewhere. An entry too many does no harm.
         } finally {

@@ -18,6 +18,7 @@ import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.index.BlockCache;
 import dev.varve.storage.index.IndexEntry;
+import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.KeyCache;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
@@ -496,6 +497,12 @@ public final class StateMachine implements Closeable {
         }
     }
 
+    /** Returns false if a key is certainly as it was at a revision that has been visible. Takes one look at memory. */
+    public boolean mayHaveChanged(int keyspace, byte[] key, long revision) {
+        return revision != visible.revision()
+                && versions.current().active().mayHaveChanged(IndexKey.of(keyspace, key), revision);
+    }
+
     /** Announces point reads of some keys. These then take less time together. */
     public void expect(int keyspace, List<byte[]> keys) {
         visible.expect(keyspace, keys);
@@ -559,6 +566,11 @@ public final class StateMachine implements Closeable {
     /** True if clients have hardly used the store for some time; see {@link Quiet}. */
     public boolean isQuiet() {
         return quiet.lasts();
+    }
+
+    /** Finds the keys with an indexed deadline. */
+    public DeadlineIndex deadlineIndex() {
+        return new DeadlineIndex(visible, this::readFailed);
     }
 
     /** The deadlines that have become visible. */

@@ -18,6 +18,7 @@ import dev.varve.storage.versions.VersionSet;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
@@ -169,17 +170,32 @@ final class VisibleState implements Closeable {
     /** See {@link StateMachine#peek}. */
     @Nullable
     IndexEntry peek(int keyspace, byte[] key) throws IOException {
-        byte[] indexKey = IndexKey.of(keyspace, key);
-        long hash = BloomFilter.hash(indexKey, indexKey.length);
+        return inBackground(view -> Optional.ofNullable(find(view, IndexKey.of(keyspace, key))))
+                .orElse(null);
+    }
+
+    /** Work with a view. */
+    interface Reading<T, E extends Exception> {
+        T read(View view) throws E;
+    }
+
+    /** Reads the current view. The blocks that this needs do not count as use of the store. */
+    <T, E extends Exception> T inBackground(Reading<T, E> reading) throws E {
         long before = keys.blocks().lookups();
         View view = acquire();
         try {
-            IndexEntry entry = find(view.version, indexKey, hash, view.revision, false);
-            return entry == null || entry.isTombstone() ? null : entry;
+            return reading.read(view);
         } finally {
             release(view);
             peekedBlocks.addAndGet(keys.blocks().lookups() - before);
         }
+    }
+
+    /** Returns the entry of a key that exists in a view, or null. The key does not become hot. */
+    static @Nullable IndexEntry find(View view, byte[] indexKey) throws IOException {
+        long hash = BloomFilter.hash(indexKey, indexKey.length);
+        IndexEntry entry = find(view.version, indexKey, hash, view.revision, false);
+        return entry == null || entry.isTombstone() ? null : entry;
     }
 
     /** See {@link StateMachine#existedResident}. */
@@ -207,7 +223,7 @@ final class VisibleState implements Closeable {
         return rangeLengths.passedEntries();
     }
 
-    /** The lookups of keys so far, less the lookups of blocks during {@link #peek}. */
+    /** The lookups of keys so far, less the lookups of blocks {@linkplain #inBackground in the background}. */
     long lookups() {
         return keys.lookups() - peekedBlocks.get();
     }

@@ -88,6 +88,15 @@ public final class BlockCursor {
         return next();
     }
 
+    /** Moves to the entry at a restart; false if there is none. */
+    public boolean moveToRestart(int number) throws CorruptionException {
+        if (number >= restarts) {
+            return false;
+        }
+        toRestart(number);
+        return next();
+    }
+
     /** Moves to the last entry; false if there is none. */
     public boolean last() throws CorruptionException {
         if (restarts == 0) {

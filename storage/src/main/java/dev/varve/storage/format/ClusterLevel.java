@@ -39,7 +39,7 @@ public final class ClusterLevel {
     /** Allows shards: revisions with gaps, and splits. A cluster that only has the level writes none of these. */
     public static final int SHARDS = 7;
 
-    /** Allows the Redis commands that version 0.3 does not know, and the rows that only these commands write. */
+    /** Allows the Redis commands that version 0.3 does not know, the rows that they write, and indexed deadlines. */
     public static final int MORE_REDIS = 8;
 
     /** The highest level that this version can read. */
@@ -105,7 +105,7 @@ public final class ClusterLevel {
         if (frame.kind() == FrameKind.PART || frame.kind() == FrameKind.COMMIT) {
             return LARGE_WRITES;
         }
-        if (frame.keyspace() == Frames.EVENTS) {
+        if (frame.keyspace() == Frames.EVENTS || frame.isIndexed()) {
             return MORE_REDIS;
         }
         if (frame.hasAttributes() || frame.keyspace() == Frames.ROWS || frame.kind() == FrameKind.MESSAGE) {

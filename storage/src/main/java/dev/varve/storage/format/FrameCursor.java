@@ -105,7 +105,8 @@ public final class FrameCursor {
         if (FrameKind.isUnsupported(kind())
                 || Frames.areUnsupported(flags(), supportedFlags)
                 || (expires && kind() != FrameKind.PUT && kind() != FrameKind.DELETE)
-                || (hasAttributes() && kind() != FrameKind.PUT)) {
+                || (marks() != 0 && kind() != FrameKind.PUT)
+                || (isIndexed() && keyspace() != Frames.USER)) {
             throw new UnsupportedVersionException(source() + " needs a newer Varve: the frame at offset " + (base + at)
                     + " has kind " + Byte.toUnsignedInt(kind()) + " and flags " + flags());
         }
@@ -197,6 +198,16 @@ public final class FrameCursor {
     /** True if the value starts with attributes. */
     public boolean hasAttributes() {
         return (flags() & Frames.ATTRIBUTES) != 0;
+    }
+
+    /** True if the deadline is {@linkplain Frames#INDEXED indexed}. */
+    public boolean isIndexed() {
+        return (flags() & Frames.INDEXED) != 0;
+    }
+
+    /** Those of the flags that are {@link Frames#MARKS}. */
+    public int marks() {
+        return flags() & Frames.MARKS;
     }
 
     /** The keyspace. */

@@ -70,8 +70,12 @@ public final class FrameEncoder {
     /** Adds a put whose value may start with attributes: see {@link #add(byte, boolean, int, byte[], byte[], long)}. */
     public FrameEncoder put(
             boolean first, int keyspace, byte[] key, byte[] value, long deadlineMicros, boolean attributes) {
-        int marks = (first ? Frames.FIRST : 0) | (attributes ? Frames.ATTRIBUTES : 0);
-        return add(FrameKind.PUT, marks, keyspace, key, value, deadlineMicros);
+        return put(first, keyspace, key, value, deadlineMicros, attributes ? Frames.ATTRIBUTES : 0);
+    }
+
+    /** Adds a put with any of the {@link Frames#MARKS}. */
+    public FrameEncoder put(boolean first, int keyspace, byte[] key, byte[] value, long deadlineMicros, int marks) {
+        return add(FrameKind.PUT, first ? marks | Frames.FIRST : marks, keyspace, key, value, deadlineMicros);
     }
 
     private FrameEncoder add(byte kind, int marks, int keyspace, byte[] key, byte[] value, long deadlineMicros) {

@@ -10,7 +10,7 @@ import java.nio.ByteBuffer;
  *  0  u32  CRC32C of the rest of the frame; salted with segment id and offset on disk, plain elsewhere
  *  4  u8   kind: see {@link FrameKind}
  *  5  u8   flags: 1 first frame of a client write, 2 deadline present, 4 and 8 codec (0 none, 1 LZ4, 2 zstd),
- *              16 attributes present
+ *              16 attributes present, 32 the deadline is indexed
  *  6  u16  keyspace: 0 user data, 1 system data, 2 rows, 3 and 4 channels, 5 events; the others are reserved
  *  8  u16  length of the key
  * 10  u32  length of the value as stored
@@ -34,12 +34,16 @@ public final class Frames {
     public static final int CODEC_MASK = 12;
     /** Flag of a put: the value starts with attributes. Such a value is the head of a collection. */
     public static final int ATTRIBUTES = 16;
+    /** Flag of a user's string with a deadline: the key expires although it has no {@link DeadlineRow}. */
+    public static final int INDEXED = 32;
+    /** The flags of a put that its writer chooses, and that stay with the value wherever it is stored. */
+    public static final int MARKS = ATTRIBUTES | INDEXED;
     /** Position of the codec's lowest bit in the flags. */
     static final int CODEC_SHIFT = 2;
     /** The codec bits of a value that is not compressed. */
     public static final int NO_CODEC = 0;
     /** The flags that a frame of the log may have. A frame with another flag is refused. */
-    public static final int SUPPORTED_FLAGS = FIRST | EXPIRES | ATTRIBUTES;
+    public static final int SUPPORTED_FLAGS = FIRST | EXPIRES | MARKS;
     /** The flags that a frame of a value segment may have. */
     public static final int STORED_FLAGS = SUPPORTED_FLAGS | CODEC_MASK;
 
@@ -60,10 +64,13 @@ public final class Frames {
     private Frames() {}
 
     /**
-     * True if the flags contain one that is not in {@code applied}, or name a codec that this version does not know.
+     * True if the flags contain one that is not in {@code applied}, name a codec that this version does not know, or
+     * index anything but the deadline of a string.
      */
     public static boolean areUnsupported(int flags, int applied) {
-        return (flags & ~applied) != 0 || (flags & CODEC_MASK) == CODEC_MASK;
+        return (flags & ~applied) != 0
+                || (flags & CODEC_MASK) == CODEC_MASK
+                || ((flags & INDEXED) != 0 && (flags & (EXPIRES | ATTRIBUTES)) != EXPIRES);
     }
 
     /** Adds {@link #EXPIRES} to flags if there is a deadline, that is, if it is not 0. */

@@ -1,5 +1,6 @@
 package dev.varve.storage.format;
 
+import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
@@ -41,6 +42,11 @@ public record TableFooter(BlockHandle meta, int indexLevels, BlockHandle root, l
      */
     public static final String NEWEST_REVISIONS = "revisions.newest";
     /**
+     * The root of the tree of indexed deadlines. The number of its levels follows the handle. Only tables with such
+     * deadlines have it.
+     */
+    public static final String DEADLINES = "deadlines";
+    /**
      * First character of the names of critical meta blocks. A reader that does not know such a block must refuse the
      * table.
      */
@@ -49,6 +55,21 @@ public record TableFooter(BlockHandle meta, int indexLevels, BlockHandle root, l
     private static final long MAGIC = 0x444e454556524156L;
     private static final int CRC = 52;
     private static final int MAX_LEVELS = 8;
+
+    /** Returns this footer with the root and the levels of another tree, which an entry of the meta index names. */
+    public TableFooter withTree(BlockCursor metaIndex) throws CorruptionException {
+        try {
+            ByteBuffer payload = metaIndex.payload();
+            BlockHandle treeRoot = BlockHandle.get(payload);
+            int levels = VarInt.getInt(payload, MAX_LEVELS);
+            if (levels > 0 && treeRoot.fits(meta.offset())) {
+                return new TableFooter(meta, levels, treeRoot, entries);
+            }
+        } catch (IllegalArgumentException | BufferUnderflowException e) {
+            throw metaIndex.damagedEntry(String.valueOf(e.getMessage()));
+        }
+        throw metaIndex.damagedEntry("a tree has no levels, or lies outside the table");
+    }
 
     /** The footer as bytes, for a file of the given size. */
     public ByteBuffer encode(long tableId, long fileSize) {

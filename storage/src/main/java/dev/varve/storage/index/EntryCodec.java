@@ -20,7 +20,7 @@ import java.nio.ByteBuffer;
  * </pre>
  *
  * <p>Flags have the same bits as in frames. A pointer has the codec of the stored value. Pointers and inline values may
- * have a deadline and attributes. The segment is a number in the table's dictionary. The checksum
+ * have a deadline and marks. The segment is a number in the table's dictionary. The checksum
  * is the plain checksum of the frame as it was logged, before any compression.
  */
 final class EntryCodec {
@@ -62,6 +62,16 @@ final class EntryCodec {
         return VarInt.get(payload.position(payload.position() + 2));
     }
 
+    /** The indexed deadline in a payload, or 0 if it has none. */
+    static long indexedMicros(ByteBuffer payload) {
+        payload.get();
+        if ((payload.get() & Frames.INDEXED) == 0) {
+            return 0;
+        }
+        var _ = VarInt.get(payload);
+        return payload.getLong();
+    }
+
     /**
      * Reads a payload.
      *
@@ -76,7 +86,7 @@ final class EntryCodec {
         }
         long revision = VarInt.get(payload);
         long deadline = deadline(payload, flags);
-        boolean attributes = (flags & Frames.ATTRIBUTES) != 0;
+        int marks = flags & Frames.MARKS;
         return switch (kind) {
             case EntryKind.POINTER -> {
                 int segment = VarInt.getInt(payload, segments.length - 1);
@@ -86,14 +96,13 @@ final class EntryCodec {
                 byte codec = (byte) (flags & Frames.CODEC_MASK);
                 int stored = codec == Frames.NO_CODEC ? length : VarInt.getInt(payload, length);
                 long position = LogPosition.of(segments[segment], offset);
-                yield new IndexEntry(
-                        kind, revision, position, length, checksum, null, codec, stored, deadline, attributes);
+                yield new IndexEntry(kind, revision, position, length, checksum, null, codec, stored, deadline, marks);
             }
             case EntryKind.INLINE -> {
                 int checksum = payload.getInt();
                 byte[] value = new byte[payload.remaining()];
                 payload.get(value);
-                yield new IndexEntry(kind, revision, 0, value.length, checksum, value, deadline, attributes);
+                yield new IndexEntry(kind, revision, 0, value.length, checksum, value, deadline, marks);
             }
             case EntryKind.TOMBSTONE -> new IndexEntry(kind, revision, 0, 0, 0, null);
             default -> throw new IllegalArgumentException("unknown kind " + kind);

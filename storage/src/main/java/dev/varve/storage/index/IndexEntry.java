@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param codec the codec of the stored value: see {@link Frames}
  * @param storedLength length of the stored value; equal to {@code valueLength} if it is not compressed
  * @param deadlineMicros the deadline of the key in microseconds of cluster time; 0 if it has none
- * @param attributes true if the value starts with attributes
+ * @param marks see {@link Frames#MARKS}
  */
 public record IndexEntry(
         byte kind,
@@ -27,14 +27,14 @@ public record IndexEntry(
         byte codec,
         int storedLength,
         long deadlineMicros,
-        boolean attributes) {
+        int marks) {
 
     /** The result of a lookup in memory that would have to read from the device. */
     public static final IndexEntry COLD = new IndexEntry((byte) 0, 0, 0, 0, 0, null);
 
     /** Creates an entry of a key without a deadline, whose value is not compressed. */
     public IndexEntry(byte kind, long revision, long position, int valueLength, int checksum, byte @Nullable [] value) {
-        this(kind, revision, position, valueLength, checksum, value, 0, false);
+        this(kind, revision, position, valueLength, checksum, value, 0, 0);
     }
 
     /** Creates an entry whose value is not compressed. */
@@ -46,7 +46,7 @@ public record IndexEntry(
             int checksum,
             byte @Nullable [] value,
             long deadlineMicros,
-            boolean attributes) {
+            int marks) {
         this(
                 kind,
                 revision,
@@ -57,7 +57,7 @@ public record IndexEntry(
                 (byte) Frames.NO_CODEC,
                 valueLength,
                 deadlineMicros,
-                attributes);
+                marks);
     }
 
     /** This version of the key as a pointer to a frame at a new position. */
@@ -72,18 +72,28 @@ public record IndexEntry(
                 (byte) newCodec,
                 newStoredLength,
                 deadlineMicros,
-                attributes);
+                marks);
     }
 
     /** This entry with the value that it points to. */
     public IndexEntry withValue(byte[] read) {
         return new IndexEntry(
-                kind, revision, position, valueLength, checksum, read, codec, storedLength, deadlineMicros, attributes);
+                kind, revision, position, valueLength, checksum, read, codec, storedLength, deadlineMicros, marks);
+    }
+
+    /** True if the value starts with attributes. */
+    public boolean attributes() {
+        return (marks & Frames.ATTRIBUTES) != 0;
+    }
+
+    /** True if the deadline is {@linkplain Frames#INDEXED indexed}. */
+    public boolean isIndexed() {
+        return (marks & Frames.INDEXED) != 0;
     }
 
     /** The flags in the table, and of the frame except {@link Frames#FIRST}. */
     public int flags() {
-        return Frames.withDeadline(attributes ? codec | Frames.ATTRIBUTES : codec, deadlineMicros);
+        return Frames.withDeadline(codec | marks, deadlineMicros);
     }
 
     /**

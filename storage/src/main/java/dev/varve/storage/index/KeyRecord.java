@@ -1,5 +1,6 @@
 package dev.varve.storage.index;
 
+import dev.varve.storage.format.Frames;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
@@ -12,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *  0  u16  size of the record, a multiple of 8
  *  2  u8   length of the index key
- *  3  u8   kind (2 bits); 4 if the value has attributes; 8 if the record has a payload
+ *  3  u8   kind (2 bits); 8 if the record has a payload; the marks of the frame
  *  4  u32  length of the value
  *  8  i64  revision
  * 16  i64  deadline, or 0
@@ -42,7 +43,6 @@ final class KeyRecord {
     private static final int KEY = 32;
 
     private static final int KIND_MASK = 3;
-    private static final int ATTRIBUTES = 4;
     private static final int PAYLOAD = 8;
 
     private static final int VERSION = 8;
@@ -82,7 +82,7 @@ final class KeyRecord {
             long version) {
         int payload = at + KEY + keyLength(page, at);
         int room = at + size(page, at) - payload;
-        int flags = entry.kind() | (entry.attributes() ? ATTRIBUTES : 0);
+        int flags = entry.kind() | entry.marks();
         if (entry.kind() == EntryKind.POINTER && room >= POINTER_BYTES) {
             flags |= PAYLOAD;
             page.putLong(payload, entry.position())
@@ -152,7 +152,7 @@ final class KeyRecord {
                 0,
                 null,
                 page.getLong(at + DEADLINE),
-                (flags & ATTRIBUTES) != 0);
+                flags & Frames.MARKS);
     }
 
     /**

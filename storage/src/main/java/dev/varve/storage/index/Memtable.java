@@ -61,6 +61,7 @@ public final class Memtable {
     private final KeyDigests digests;
     private final SkipList list;
     private final DeletedStretches deletedStretches;
+    private final MemtableDeadlines deadlines;
 
     /** The filter is in the upper half of a bucket, and the node in the lower one. */
     private final long[] buckets;
@@ -94,6 +95,12 @@ public final class Memtable {
     private long rangeKeyBytes;
     private volatile boolean slow;
 
+    /** The newest revision of an entry. For the thread that adds. */
+    private long lastRevision;
+
+    /** The newest revision of a change that no bucket shows: one in an earlier memtable, or a range tombstone. */
+    private volatile long otherRevision;
+
     /**
      * Creates an empty memtable.
      *
@@ -111,6 +118,7 @@ public final class Memtable {
         this.digests = digests;
         this.list = new SkipList(nodes, digests);
         this.deletedStretches = new DeletedStretches(this, nodes);
+        this.deadlines = new MemtableDeadlines(this, nodes);
         this.buckets = new long[(int) Long.highestOneBit(Math.max(1, memory.byteSize() / BUCKET_BYTES))];
     }
 
@@ -118,6 +126,7 @@ public final class Memtable {
     public Memtable successor(MemorySegment nextMemory) {
         Memtable next = new Memtable(nextMemory, MemtableSurvey.usualDigests(this));
         next.orderedUntil = Math.max(0, orderedUntil - entries());
+        next.otherRevision = Math.max(otherRevision, lastRevision);
         return next;
     }
 
@@ -143,7 +152,7 @@ public final class Memtable {
      * @param indexKey key of the entry, from index 0 to {@code keyLength}
      * @param value a buffer with the value, or null if the memtable need not hold the value
      * @param deadlineMicros the deadline of the key, or 0
-     * @param attributes true if the value starts with attributes
+     * @param marks see {@link Frames#MARKS}
      * @return false if the memory does not suffice; then nothing was changed
      */
     public boolean add(
@@ -157,10 +166,10 @@ public final class Memtable {
             @Nullable ByteBuffer value,
             int valueOffset,
             long deadlineMicros,
-            boolean attributes) {
+            int marks) {
         int height = randomHeight();
         long at = ((used + 7) & ~7L) + 8L * height;
-        int flags = Frames.withDeadline(attributes ? Frames.ATTRIBUTES : 0, deadlineMicros);
+        int flags = Frames.withDeadline(marks, deadlineMicros);
         long end = at + Nodes.FIELD_BYTES + keyLength + (value == null ? 0 : valueLength) + Frames.extraBytes(flags);
         if (end > nodes.arrivalsOffset(count + 1)) {
             return false;
@@ -178,6 +187,10 @@ public final class Memtable {
         nodes.setArrival(count, digests.of(indexKey, keyLength) << Nodes.ADDRESS_BITS | node);
         repeated += repeats ? 1 : 0;
         used = end;
+        lastRevision = revision;
+        if ((marks & Frames.INDEXED) != 0) {
+            deadlines.adding(deadlineMicros);
+        }
         entries.setRelease(++count);
         usedBytes.setRelease(used + (long) Long.BYTES * count);
         if (IndexKey.isRow(indexKey, keyLength)) {
@@ -234,6 +247,9 @@ public final class Memtable {
                 && (bytes > memory.byteSize() / RANGE_TOMBSTONES_DIVISOR || before.count() >= MAX_RANGE_TOMBSTONES)) {
             return false;
         }
+        for (RangeTombstones.Fragment fragment : added.fragments()) {
+            otherRevision = Math.max(otherRevision, fragment.revisions()[0]);
+        }
         rangeTombstones = before.with(added);
         rangeKeyBytes = bytes;
         return true;
@@ -260,6 +276,14 @@ public final class Memtable {
         VarHandle.acquireFence();
         long bits = bits(hash);
         return (bucket & bits) == bits ? (int) bucket : 0;
+    }
+
+    /**
+     * Returns false if neither this memtable nor an earlier one has changed a key after a revision. It reads none of
+     * the memory of the entries, so the caller need not hold a version.
+     */
+    public boolean mayHaveChanged(byte[] indexKey, long revision) {
+        return otherRevision > revision || candidate(BloomFilter.hash(indexKey, indexKey.length)) != 0;
     }
 
     /** The newest entry of a key whose revision is at most {@code maxRevision}, or null. */
@@ -314,6 +338,11 @@ public final class Memtable {
 
     Nodes nodes() {
         return nodes;
+    }
+
+    /** The indexed deadlines of the entries. */
+    public DeadlineSource deadlines() {
+        return deadlines;
     }
 
     /** The deleted keys that cursors have passed while this memtable was the active one. */

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * 24  u32  plain checksum of the frame
  * 28  u8   kind
  * 29  u8   how many links there are
- * 30  u8   flags: 2 if the key has a deadline, 16 if the value has attributes; 1 byte not used
+ * 30  u8   flags: 2 if the key has a deadline, and the marks of the frame; 1 byte not used
  * 32  u32  the previous node of the same bucket
  * 36  u32  the same, or an earlier one if the nodes in between have the key of this one
  * 40       index key, inline value, u64 deadline if flag 2
@@ -155,16 +155,25 @@ final class Nodes {
         return 8 * node + KEY + keyLength(node);
     }
 
+    boolean isIndexed(int node) {
+        return (buffer.get(8 * node + FLAGS) & Frames.INDEXED) != 0;
+    }
+
+    /** The deadline of a node that has one. */
+    long deadlineMicros(int node) {
+        int inline = buffer.get(8 * node + KIND) == EntryKind.INLINE ? valueLength(node) : 0;
+        return buffer.getLong(valueOffset(node) + inline);
+    }
+
     /** @param withValue false to leave out an inline value */
     IndexEntry entry(int node, boolean withValue) {
         int at = 8 * node;
         byte kind = buffer.get(at + KIND);
-        int inline = kind == EntryKind.INLINE ? valueLength(node) : 0;
         int flags = buffer.get(at + FLAGS);
         byte[] value = null;
         if (kind == EntryKind.INLINE && withValue) {
-            value = new byte[inline];
-            buffer.get(valueOffset(node), value, 0, inline);
+            value = new byte[valueLength(node)];
+            buffer.get(valueOffset(node), value);
         }
         return new IndexEntry(
                 kind,
@@ -173,8 +182,8 @@ final class Nodes {
                 valueLength(node),
                 buffer.getInt(at + CHECKSUM),
                 value,
-                (flags & Frames.EXPIRES) == 0 ? 0 : buffer.getLong(valueOffset(node) + inline),
-                (flags & Frames.ATTRIBUTES) != 0);
+                (flags & Frames.EXPIRES) == 0 ? 0 : deadlineMicros(node),
+                flags & Frames.MARKS);
     }
 
     // ---- Links ----

@@ -2,6 +2,7 @@ package dev.varve.storage.index;
 
 import dev.varve.storage.format.BlockHandle;
 import dev.varve.storage.format.TableFooter;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param segmentNumbers the numbers of segments in this process, by their number in the table's dictionary
  * @param ranges its range tombstones
  * @param revisions place of its {@link RevisionGroups}; null if it has none
+ * @param deadlines a footer with the root and the levels of its tree of deadlines; null if it has none
  */
 record OpenTable(
         BlockFile blocks,
@@ -20,7 +22,13 @@ record OpenTable(
         @Nullable BloomFilter filter,
         int[] segmentNumbers,
         RangeTombstones ranges,
-        @Nullable BlockHandle revisions) {
+        @Nullable BlockHandle revisions,
+        @Nullable TableFooter deadlines) {
+
+    /** Returns the tree of deadlines as a table whose data blocks have the records. */
+    OpenTable deadlineTree() {
+        return new OpenTable(blocks, Objects.requireNonNull(deadlines), null, segmentNumbers, ranges, null, null);
+    }
 
     /** False if the table has no key with this hash. */
     boolean mayContain(long hash) {

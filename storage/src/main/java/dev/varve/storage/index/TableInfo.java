@@ -21,6 +21,7 @@ import java.util.Set;
  * @param oldPerMille approximate part of its keys and values, in bytes, that was kept only for readers of older
  *     revisions when the table was written: 0 to 1000. Only the manifest stores it
  * @param rows number of entries that are rows of collections. Only the manifest stores it
+ * @param deadlines its indexed deadlines. Only the manifest stores them in this form
  */
 public record TableInfo(
         long id,
@@ -34,9 +35,10 @@ public record TableInfo(
         long maxRevision,
         SegmentBytes segmentBytes,
         int oldPerMille,
-        long rows) {
+        long rows,
+        DeadlineSpan deadlines) {
 
-    /** Creates the metadata of a table without range tombstones and rows. */
+    /** Creates the metadata of a table without range tombstones, rows and indexed deadlines. */
     public TableInfo(
             long id,
             long sizeBytes,
@@ -59,7 +61,8 @@ public record TableInfo(
                 maxRevision,
                 SegmentBytes.copyOf(segmentBytes),
                 0,
-                0);
+                0,
+                DeadlineSpan.NONE);
     }
 
     /** A copy with another {@link #oldPerMille}. */
@@ -76,7 +79,8 @@ public record TableInfo(
                 maxRevision,
                 segmentBytes,
                 perMille,
-                rows);
+                rows,
+                deadlines);
     }
 
     /** Number of bytes of frames that its entries point to in the given segments. */

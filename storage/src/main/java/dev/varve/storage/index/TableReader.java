@@ -52,6 +52,7 @@ public final class TableReader implements Closeable {
     private final TableInfo info;
     private final BlockCache cache;
     private final long cacheNumber;
+    private final TableDeadlines deadlines;
     private volatile @Nullable OpenTable loaded;
 
     /** Read on first use. */
@@ -92,6 +93,7 @@ public final class TableReader implements Closeable {
         this.info = info;
         this.cache = cache;
         this.cacheNumber = cache.newFile(store);
+        this.deadlines = new TableDeadlines(info.deadlines(), this::load);
     }
 
     /** The metadata of the table in the manifest. */
@@ -102,6 +104,11 @@ public final class TableReader implements Closeable {
     /** The name of its file. */
     public FileName name() {
         return name;
+    }
+
+    /** The indexed deadlines of its entries. */
+    public DeadlineSource deadlines() {
+        return deadlines;
     }
 
     /** Opens the table if it has rows of collections, so that resident lookups can read it. */
@@ -162,6 +169,7 @@ public final class TableReader implements Closeable {
         BlockHandle filter = null;
         int[] numbers = null;
         BlockHandle revisions = null;
+        TableFooter deadlineTree = null;
         RangeTombstones ranges = RangeTombstones.NONE;
         BlockCursor meta =
                 new BlockCursor(file.read(footer.meta()), name, footer.meta().offset());
@@ -173,6 +181,8 @@ public final class TableReader implements Closeable {
                 numbers = dictionary(file, handle(meta));
             } else if (block.equals(TableFooter.NEWEST_REVISIONS)) {
                 revisions = handle(meta);
+            } else if (block.equals(TableFooter.DEADLINES)) {
+                deadlineTree = footer.withTree(meta);
             } else if (block.equals(TableFooter.RANGE_TOMBSTONES)) {
                 BlockHandle handle = handle(meta);
                 ranges = RangeTombstoneBlock.decode(new BlockCursor(file.read(handle), name, handle.offset()));
@@ -181,7 +191,7 @@ public final class TableReader implements Closeable {
                         name + " needs a newer Varve: it has a meta block named " + block);
             }
         }
-        if (filter == null || numbers == null) {
+        if (filter == null || numbers == null || (deadlineTree == null && deadlines.count() > 0)) {
             throw new CorruptionException(name.toString(), footer.meta().offset(), "a meta block is missing");
         }
         if (ranges.count() != info.rangeTombstones()) {
@@ -190,7 +200,7 @@ public final class TableReader implements Closeable {
                     footer.meta().offset(),
                     "it has " + ranges.count() + " range tombstones instead of " + info.rangeTombstones());
         }
-        return new OpenTable(file, footer, filter(file, filter), numbers, ranges, revisions);
+        return new OpenTable(file, footer, filter(file, filter), numbers, ranges, revisions, deadlineTree);
     }
 
     private @Nullable BloomFilter filter(BlockFile file, BlockHandle handle) throws IOException {
@@ -488,6 +498,7 @@ public final class TableReader implements Closeable {
                     "it has " + count + " entries instead of " + load().footer().entries());
         }
         revisionGroups();
+        deadlines.verify();
         progress.accept(info.sizeBytes() - count / VERIFY_STEP * VERIFY_STEP * bytesPerEntry);
     }
 

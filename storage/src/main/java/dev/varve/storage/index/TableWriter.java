@@ -40,7 +40,7 @@ public final class TableWriter {
     private static final int BLOCK_BYTES = BlockCache.FRAME_BYTES;
 
     /** A restart at every fourth key. So a lookup compares few keys, and these lie close together. */
-    private static final int RESTART_INTERVAL = 4;
+    static final int RESTART_INTERVAL = 4;
 
     /**
      * Smallest number of entries in an index block, whatever the length of the keys. It bounds the number of levels.
@@ -53,10 +53,11 @@ public final class TableWriter {
      */
     static final int GROUP_BLOCKS = 16;
 
-    /** The versions of the format that brought deadlines and attributes. */
+    /** The versions of the format that brought deadlines, attributes and indexed deadlines. */
     private static final int DEADLINES_VERSION = 3;
 
     private static final int ATTRIBUTES_VERSION = 4;
+    private static final int INDEXED_VERSION = 5;
 
     /** After so many data blocks in a row that did not compress, only every n-th block is tried. */
     private static final int PLAIN_BLOCKS = 16;
@@ -70,11 +71,12 @@ public final class TableWriter {
     private final Codec codec;
     private final BlockBuilder data = new BlockBuilder(RESTART_INTERVAL);
     private final List<IndexItem> blocks = new ArrayList<>();
-    private final ByteBuffer handle = ByteBuffer.allocate(16);
+    private final ByteBuffer handle = ByteBuffer.allocate(24);
     private final ByteBuffer buffer = ByteBuffer.allocateDirect(BUFFER_BYTES);
     private final Map<Integer, Referenced> dictionary = new LinkedHashMap<>();
     private ByteBuffer payload = ByteBuffer.allocate(4 << 10).order(ByteOrder.LITTLE_ENDIAN);
     private final BlockBuilder newestRevisions = new BlockBuilder();
+    private final DeadlineRecords deadlines = new DeadlineRecords();
 
     /** The newest revision in the current group of data blocks. */
     private long groupRevision;
@@ -113,6 +115,9 @@ public final class TableWriter {
 
     /** The last key of a block, and the place of the block. */
     private record IndexItem(byte[] lastKey, BlockHandle block) {}
+
+    /** The root of an index, and the number of its levels. */
+    private record Tree(BlockHandle root, int levels) {}
 
     /**
      * @param file a new file
@@ -176,6 +181,9 @@ public final class TableWriter {
         rows += IndexKey.isRow(key, keyLength) ? 1 : 0;
         lastRevision = entry.revision();
         flags |= entry.flags();
+        if (entry.isIndexed()) {
+            deadlines.add(entry.deadlineMicros(), blocks.size(), data.entries() / RESTART_INTERVAL);
+        }
         tombstones += entry.isTombstone() ? 1 : 0;
         minRevision = Math.min(minRevision, entry.revision());
         maxRevision = Math.max(maxRevision, entry.revision());
@@ -235,7 +243,7 @@ public final class TableWriter {
 
     /** Size of the file if it ended here, without index and filter. */
     public long sizeBytes() {
-        return offset + data.sizeBytes();
+        return offset + data.sizeBytes() + deadlines.sizeBytes();
     }
 
     /** The smallest key greater than the last one. A table that ends here cuts range tombstones at this key. */
@@ -272,8 +280,13 @@ public final class TableWriter {
         if (data.entries() > 0) {
             finishData();
         }
+        return finish(writeIndex(blocks), ranges);
+    }
+
+    /** Writes the index of some blocks, from its lowest level up to its root. */
+    private Tree writeIndex(List<IndexItem> leaves) throws IOException {
         int levels = 1;
-        List<IndexItem> level = blocks;
+        List<IndexItem> level = leaves;
         BlockBuilder index = new BlockBuilder(RESTART_INTERVAL);
         while (true) {
             List<IndexItem> above = new ArrayList<>();
@@ -290,7 +303,7 @@ public final class TableWriter {
                 finishBlock(index, above);
             }
             if (above.size() == 1) {
-                return finish(levels, above.getFirst().block, ranges);
+                return new Tree(above.getFirst().block, levels);
             }
             level = above;
             levels++;
@@ -318,8 +331,29 @@ public final class TableWriter {
         return end[end.length - 1] == 0 ? Arrays.copyOf(end, end.length - 1) : end;
     }
 
-    private TableInfo finish(int levels, BlockHandle root, RangeTombstones ranges) throws IOException {
+    /** Writes the blocks with the records of the deadlines, and adds their places to a list. */
+    private DeadlineSpan writeDeadlines(List<IndexItem> leaves) throws IOException {
+        BlockBuilder leaf = new BlockBuilder();
+        DeadlineSpan span = deadlines.finish(number -> blocks.get(number).block, (key, length) -> {
+            if (!leaf.hasRoom(key.length, length.remaining(), BLOCK_BYTES)) {
+                finishBlock(leaf, leaves);
+            }
+            leaf.add(key, key.length, length);
+        });
+        if (leaf.entries() > 0) {
+            finishBlock(leaf, leaves);
+        }
+        return span;
+    }
+
+    private TableInfo finish(Tree index, RangeTombstones ranges) throws IOException {
         SortedMap<String, BlockHandle> meta = new TreeMap<>();
+        List<IndexItem> leaves = new ArrayList<>();
+        DeadlineSpan span = writeDeadlines(leaves);
+        Tree ofDeadlines = leaves.isEmpty() ? null : writeIndex(leaves);
+        if (ofDeadlines != null) {
+            meta.put(TableFooter.DEADLINES, ofDeadlines.root);
+        }
         if (!ranges.isEmpty()) {
             meta.put(TableFooter.RANGE_TOMBSTONES, writeBlock(RangeTombstoneBlock.encode(ranges)));
         }
@@ -338,16 +372,18 @@ public final class TableWriter {
         BlockBuilder metaIndex = new BlockBuilder();
         meta.forEach((name, block) -> {
             block.put(handle.clear());
+            if (ofDeadlines != null && name.equals(TableFooter.DEADLINES)) {
+                VarInt.put(handle, ofDeadlines.levels);
+            }
             byte[] key = name.getBytes(StandardCharsets.UTF_8);
             metaIndex.add(key, key.length, handle.flip());
         });
         BlockHandle metaHandle = writeBlock(metaIndex);
         long size = offset + TableFooter.BYTES;
-        write(new TableFooter(metaHandle, levels, root, entries).encode(id, size));
+        write(new TableFooter(metaHandle, index.levels, index.root, entries).encode(id, size));
         drain();
         if ((flags & (Frames.EXPIRES | Frames.ATTRIBUTES)) != 0) {
-            int version = (flags & Frames.ATTRIBUTES) != 0 ? ATTRIBUTES_VERSION : DEADLINES_VERSION;
-            file.write(new FileHeader(FileKind.TABLE, storeId, id).encode(version), 0);
+            file.write(new FileHeader(FileKind.TABLE, storeId, id).encode(version()), 0);
         }
         file.sync();
         Map<Long, Long> segmentBytes = new HashMap<>();
@@ -365,7 +401,16 @@ public final class TableWriter {
                 maxRevision,
                 SegmentBytes.copyOf(segmentBytes),
                 0,
-                rows);
+                rows,
+                span);
+    }
+
+    /** The oldest version of the format that has the flags of all entries. */
+    private int version() {
+        if ((flags & Frames.INDEXED) != 0) {
+            return INDEXED_VERSION;
+        }
+        return (flags & Frames.ATTRIBUTES) != 0 ? ATTRIBUTES_VERSION : DEADLINES_VERSION;
     }
 
     private BlockHandle writeProperties() throws IOException {

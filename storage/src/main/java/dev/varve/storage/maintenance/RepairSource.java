@@ -1,8 +1,10 @@
 package dev.varve.storage.maintenance;
 
 import dev.varve.storage.compaction.LoggedFrame;
+import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.EntryKind;
 import dev.varve.storage.index.IndexEntry;
+import dev.varve.storage.index.IndexKey;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.List;
@@ -40,24 +42,26 @@ public interface RepairSource extends Closeable {
     record Row(byte[] indexKey, long revision, int checksum, byte[] value, long deadlineMicros) {
 
         /**
-         * Returns the row as an inline entry. A row does not say whether its value has attributes. The checksum decides
-         * that, since it covers the flags of the frame.
+         * Returns the row as an inline entry. A row does not have the marks of its value. The checksum decides
+         * them, since it covers the flags of the frame.
          *
          * @throws dev.varve.storage.format.CorruptionException if the row is not the one that was logged
          */
         public IndexEntry verified() throws IOException {
-            IndexEntry plain = entry(false);
-            if (LoggedFrame.find(indexKey, plain) != null) {
-                return plain;
+            boolean mayBeIndexed = deadlineMicros != 0 && IndexKey.keyspace(indexKey) == Frames.USER;
+            for (int marks : mayBeIndexed ? List.of(Frames.INDEXED, 0) : List.of(0)) {
+                IndexEntry string = entry(marks);
+                if (LoggedFrame.find(indexKey, string) != null) {
+                    return string;
+                }
             }
-            IndexEntry head = entry(true);
+            IndexEntry head = entry(Frames.ATTRIBUTES);
             LoggedFrame.rebuild(indexKey, head);
             return head;
         }
 
-        private IndexEntry entry(boolean attributes) {
-            return new IndexEntry(
-                    EntryKind.INLINE, revision, 0, value.length, checksum, value, deadlineMicros, attributes);
+        private IndexEntry entry(int marks) {
+            return new IndexEntry(EntryKind.INLINE, revision, 0, value.length, checksum, value, deadlineMicros, marks);
         }
     }
 

@@ -7,6 +7,7 @@ import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.format.UnsupportedVersionException;
 import dev.varve.storage.format.VarInt;
+import dev.varve.storage.index.DeadlineSpan;
 import dev.varve.storage.index.SegmentBytes;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.log.ValueSegmentInfo;
@@ -161,7 +162,7 @@ final class ManifestCodec {
     }
 
     private static ByteBuffer body(TableInfo t) {
-        ByteBuffer b = buffer(98
+        ByteBuffer b = buffer(122
                 + t.smallestKey().length
                 + t.largestKey().length
                 + 16 * t.segmentBytes().size());
@@ -181,8 +182,12 @@ final class ManifestCodec {
             b.putLong(t.rangeTombstones());
         }
         b.putShort((short) t.oldPerMille());
-        if (t.rows() > 0) {
+        DeadlineSpan deadlines = t.deadlines();
+        if (t.rows() > 0 || deadlines.count() > 0) {
             b.putLong(t.rows());
+        }
+        if (deadlines.count() > 0) {
+            b.putLong(deadlines.count()).putLong(deadlines.earliestMicros()).putLong(deadlines.latestMicros());
         }
         return b.flip();
     }
@@ -339,6 +344,15 @@ final class ManifestCodec {
                 maxRevision,
                 SegmentBytes.of(segments),
                 Math.clamp(old, 0, 1000),
-                Math.clamp(rows, 0, Math.max(0, entries)));
+                Math.clamp(rows, 0, Math.max(0, entries)),
+                b.remaining() >= 3 * Long.BYTES ? deadlines(b) : DeadlineSpan.NONE);
+    }
+
+    private static DeadlineSpan deadlines(ByteBuffer b) {
+        DeadlineSpan span = new DeadlineSpan(b.getLong(), b.getLong(), b.getLong());
+        if (span.count() <= 0 || span.earliestMicros() <= 0 || span.latestMicros() < span.earliestMicros()) {
+            throw new IllegalArgumentException("a table has the invalid deadlines " + span);
+        }
+        return span;
     }
 }

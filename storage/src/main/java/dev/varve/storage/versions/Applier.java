@@ -3,7 +3,9 @@ package dev.varve.storage.versions;
 import dev.varve.storage.files.StateOptions;
 import dev.varve.storage.format.Checksum;
 import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.FrameCursor;
+import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
@@ -77,6 +79,9 @@ public final class Applier {
 
     /** The limit for the settled revision in the entry that is being applied. */
     private long settledLimit;
+
+    /** The cluster time of that entry. */
+    private long entryMicros;
 
     /** False as long as neither a table nor a memtable has had a row of a collection. */
     private boolean mayHaveRows;
@@ -243,6 +248,7 @@ public final class Applier {
             return;
         }
         settledLimit = RevisionFrame.SETTLES_ALL;
+        entryMicros = entry.timeMicros();
         int parts = WriteParts.committedBy(payload);
         if (parts != WriteParts.NONE) {
             commit(entry, position, payload, saltedWith, parts);
@@ -381,6 +387,9 @@ public final class Applier {
                 int checksum = frames.payload().getInt(frames.offset())
                         ^ (saltedWith == 0 ? 0 : Checksum.salt(saltedWith, offset));
                 add(frames, revision, LogPosition.of(LogPosition.segmentNumber(position), offset), checksum, start);
+                if (frames.isIndexed() && frames.deadlineMicros() < entryMicros) {
+                    addRowOfLatePut(frames, revision, start);
+                }
                 changes++;
             } else if (frames.kind() == FrameKind.RANGE_DELETE) {
                 addRange(frames, revision);
@@ -390,6 +399,20 @@ public final class Applier {
         endRanges(start);
         coveredRecords += changes;
         return revision;
+    }
+
+    /**
+     * Gives a put a deadline row if its deadline has passed before it was logged. So no indexed deadline that lacks a
+     * row is earlier than its entry, and the leader never has to search the past for new ones.
+     */
+    private void addRowOfLatePut(FrameCursor put, long revision, long recordPosition) throws IOException {
+        byte[] rowKey = DeadlineRow.of(put.deadlineMicros(), put.key());
+        FrameCursor row = FrameCursor.trusted(new FrameEncoder(0)
+                .add(FrameKind.PUT, false, Frames.SYSTEM, rowKey, new byte[0])
+                .payload());
+        while (row.next()) {
+            add(row, revision, 0, row.plainChecksum(), recordPosition); // An empty value is always inline.
+        }
     }
 
     private static boolean deletesUserKeys(FrameCursor frame) {
@@ -468,7 +491,7 @@ public final class Applier {
                 kind == EntryKind.INLINE ? frames.payload() : null,
                 frames.valueOffset(),
                 kind == EntryKind.TOMBSTONE ? 0 : frames.deadlineMicros(),
-                frames.hasAttributes());
+                frames.marks());
     }
 
     private void indexKey(FrameCursor frames) {

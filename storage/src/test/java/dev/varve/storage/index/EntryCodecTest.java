@@ -45,11 +45,11 @@ class EntryCodecTest {
     @Test
     void aDeadlineStandsBehindTheRevision() throws Exception {
         long deadline = 0x0102030405060708L;
-        IndexEntry inline = new IndexEntry(EntryKind.INLINE, 7, 0, 2, 0x01020304, new byte[] {8, 9}, deadline, false);
+        IndexEntry inline = new IndexEntry(EntryKind.INLINE, 7, 0, 2, 0x01020304, new byte[] {8, 9}, deadline, 0);
         assertThat(Hex.of(encoded(inline, 0))).isEqualTo("0202" + "07" + "0807060504030201" + "04030201" + "0809");
         assertThat(EntryCodec.get(encoded(inline, 0), SEGMENTS).deadlineMicros())
                 .isEqualTo(deadline);
-        IndexEntry pointer = new IndexEntry(EntryKind.POINTER, 300, 0, 500, 1, null, deadline, false)
+        IndexEntry pointer = new IndexEntry(EntryKind.POINTER, 300, 0, 500, 1, null, deadline, 0)
                 .movedTo(LogPosition.of(SEGMENTS[1], 200), Codec.LZ4.flags(), 90);
         assertThat(EntryCodec.get(encoded(pointer, 1), SEGMENTS)).isEqualTo(pointer);
         assertThat(pointer.frameBytes(3)).isEqualTo(14 + 8 + 4 + 3 + 90);

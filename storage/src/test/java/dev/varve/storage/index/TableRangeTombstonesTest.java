@@ -100,8 +100,8 @@ class TableRangeTombstonesTest {
     @Test
     void aTableThatHasLostItsRangeTombstonesIsDamaged() throws IOException {
         TableInfo info = write(RangeTombstones.NONE, 3);
-        TableInfo promised =
-                new TableInfo(info.id(), info.sizeBytes(), 1, 1, 2, key(1), key(9), 3, 9, SegmentBytes.NONE, 0, 0);
+        TableInfo promised = new TableInfo(
+                info.id(), info.sizeBytes(), 1, 1, 2, key(1), key(9), 3, 9, SegmentBytes.NONE, 0, 0, DeadlineSpan.NONE);
         try (TableReader table = reader(promised)) {
             assertThatThrownBy(table::rangeTombstones)
                     .isInstanceOf(CorruptionException.class)

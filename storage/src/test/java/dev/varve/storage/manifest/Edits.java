@@ -3,6 +3,7 @@ package dev.varve.storage.manifest;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.format.SplitMark;
+import dev.varve.storage.index.DeadlineSpan;
 import dev.varve.storage.index.SegmentBytes;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.log.ValueSegmentInfo;
@@ -34,7 +35,8 @@ final class Edits {
     }
 
     static TableInfo tableWithRanges(long id) {
-        return new TableInfo(id, 2, 0, 0, 4, new byte[] {0, 7}, new byte[] {1}, 5, 6, SegmentBytes.NONE, 1, 0);
+        return new TableInfo(
+                id, 2, 0, 0, 4, new byte[] {0, 7}, new byte[] {1}, 5, 6, SegmentBytes.NONE, 1, 0, DeadlineSpan.NONE);
     }
 
     static ReplayStart checkpoint(long index) {

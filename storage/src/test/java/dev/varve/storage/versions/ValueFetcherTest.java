@@ -112,7 +112,7 @@ class ValueFetcherTest {
                     (byte) moved.codec(),
                     moved.storedLength(),
                     0,
-                    false);
+                    0);
             items.add(new RangeItem(indexKey, indexKey.length, entry));
             values.add(value);
         }

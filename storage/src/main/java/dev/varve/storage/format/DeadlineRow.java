@@ -1,4 +1,4 @@
-package dev.varve.commands;
+package dev.varve.storage.format;
 
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -10,9 +10,6 @@ import java.util.Arrays;
 public final class DeadlineRow {
 
     private static final byte TABLE = 4;
-
-    /** The upper bound of all rows. */
-    static final byte[] END = {TABLE + 1};
 
     private static final int KEY_OFFSET = 1 + Long.BYTES;
 
@@ -29,11 +26,11 @@ public final class DeadlineRow {
 
     /** Returns the upper bound of all rows. */
     public static byte[] end() {
-        return END.clone();
+        return new byte[] {TABLE + 1};
     }
 
     /** Returns whether a key of the system keyspace is that of such a row. */
-    static boolean isRow(byte[] key) {
+    public static boolean isRow(byte[] key) {
         return key[0] == TABLE;
     }
 
@@ -48,7 +45,7 @@ public final class DeadlineRow {
     }
 
     /** Returns the lower bound of the rows that follow a row. */
-    static byte[] after(byte[] row) {
+    public static byte[] after(byte[] row) {
         return Arrays.copyOf(row, row.length + 1);
     }
 }
