@@ -22,7 +22,10 @@ import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
-/** Writes the data that workloads read. Each request has many keys, since a peer may sync once for each request. */
+/**
+ * Writes the data that workloads read or replace, so that all servers have the same. Each request has many keys, since
+ * a peer may sync once for each request.
+ */
 final class RedisFill {
 
     static final int COLD_VALUE_BYTES = 1024;
@@ -30,6 +33,7 @@ final class RedisFill {
     private static final int BATCH = 50;
     private static final int CLIENTS = 8;
     private static final int DIGITS = 12;
+    private static final String VALUE = "v".repeat(KeySpace.VALUE_BYTES);
 
     private final int port;
 
@@ -56,14 +60,19 @@ final class RedisFill {
         return "0".repeat(DIGITS - plain.length()) + plain;
     }
 
-    /** Writes the keys that the workloads of strings read. */
-    void strings(int keys) {
-        String value = "v".repeat(KeySpace.VALUE_BYTES);
-        var _ = fill(keys, command(List.of("MSET"), number -> Stream.of("s:" + digits(number), value)));
+    /** Writes the keys that some workloads of strings use. */
+    void strings(int keys, List<RedisWorkload> workloads) {
+        Map.of("s:", VALUE, "e:", VALUE, "n:", "0").forEach((prefix, value) -> {
+            if (workloads.stream()
+                    .anyMatch(workload -> workload.commands().toString().contains(" " + prefix))) {
+                var _ = fill(keys, command(List.of("MSET"), number -> Stream.of(prefix + digits(number), value)));
+            }
+        });
     }
 
-    /** Writes the hashes that workloads read, and the large sorted set. */
+    /** Writes the small hashes, the large one, and the large sorted set. */
     void collections(int keys) {
+        var _ = fill(keys, command(List.of("HSET", "hash"), number -> Stream.of("f:" + digits(number), VALUE)));
         var _ = fill(keys, numbers -> {
             List<List<String>> commands = new ArrayList<>(List.of(List.of("MULTI")));
             numbers.forEach(number -> commands.add(hash(digits(number))));

@@ -46,7 +46,7 @@ final class RedisRounds implements AutoCloseable {
         RedisLoad load = new RedisLoad(run.processes(), process, keys, run.bullMq());
         entrants.put(title, new Entrant(server, process, load));
         if (!Collections.disjoint(workloads, RedisWorkload.STRINGS)) {
-            new RedisFill(process.port()).strings(keys);
+            new RedisFill(process.port()).strings(keys, workloads);
         }
         if (!Collections.disjoint(workloads, RedisWorkload.COLLECTIONS)) {
             new RedisFill(process.port()).collections(keys);

@@ -25,6 +25,9 @@ record RedisWorkload(
     /** The large sorted set has so many members for each key. */
     static final int MEMBERS_PER_KEY = 5;
 
+    /** Adding a member that exists writes nothing. With this spread nearly all are new, on every server. */
+    private static final int NEW_MEMBERS_SPREAD = 100;
+
     static final List<RedisWorkload> STRINGS = List.of(
             strings("SET, 1 client", 1, 1, "SET s:# VALUE", 1.0),
             strings("SET, 64 clients", 64, 1, "SET s:# VALUE", 1.0),
@@ -42,7 +45,7 @@ record RedisWorkload(
 
     static final List<RedisWorkload> COLLECTIONS = List.of(
             new RedisWorkload("HSET", 64, 1, 1, List.of("HSET hash f:# VALUE"), 0.8, 1.5),
-            collection("SADD", 1, "SADD set m:#"),
+            collection("SADD", NEW_MEMBERS_SPREAD, "SADD set m:#"),
             collection("LPUSH with RPOP", 1, "LPUSH list VALUE", "RPOP list"),
             collection("XADD", 1, "XADD stream * f VALUE"),
             collection("ZADD among a million members", MEMBERS_PER_KEY, "ZADD board # m:#"),
