@@ -89,8 +89,9 @@ public final class RedisBench implements Callable<Integer> {
     @Option(
             names = "--warm-up",
             paramLabel = "N",
-            defaultValue = "30",
-            description = "Seconds for which Varve is warmed up. Default: ${DEFAULT-VALUE}.")
+            defaultValue = "90",
+            description = "Seconds for which Varve is warmed up, and at most 15 for each row of a part."
+                    + " Default: ${DEFAULT-VALUE}.")
     private int warmUpSeconds;
 
     @Option(

@@ -33,7 +33,9 @@ final class RedisFill {
     private static final int BATCH = 50;
     private static final int CLIENTS = 8;
     private static final int DIGITS = 12;
-    private static final String VALUE = "v".repeat(KeySpace.VALUE_BYTES);
+
+    /** Differs from the value that workloads write: Kvrocks writes nothing for an HSET that changes nothing. */
+    private static final String VALUE = "w".repeat(KeySpace.VALUE_BYTES);
 
     private final int port;
 

@@ -17,6 +17,8 @@ import java.util.function.ToDoubleFunction;
 /** Runs workloads on several servers in turns, with data that fit into memory. Closing ends the servers. */
 final class RedisRounds implements AutoCloseable {
 
+    private static final int WARM_UP_SECONDS_PER_WORKLOAD_MAX = 15;
+
     private final RedisRun run;
     private final String part;
     private final List<RedisWorkload> workloads;
@@ -52,7 +54,8 @@ final class RedisRounds implements AutoCloseable {
             new RedisFill(process.port()).collections(keys);
         }
         run.steps().say(part + ": warming up " + title);
-        long end = System.nanoTime() + (server.isVarve() ? TimeUnit.SECONDS.toNanos(run.warmUpSeconds()) : 0);
+        int seconds = Math.min(run.warmUpSeconds(), WARM_UP_SECONDS_PER_WORKLOAD_MAX * workloads.size());
+        long end = System.nanoTime() + (server.isVarve() ? TimeUnit.SECONDS.toNanos(seconds) : 0);
         // Every workload runs at least once. Later passes end when the time is over.
         for (int i = 0; i < workloads.size() || System.nanoTime() - end < 0; i++) {
             RedisWorkload workload = workloads.get(i % workloads.size());
@@ -66,6 +69,8 @@ final class RedisRounds implements AutoCloseable {
     /** Runs all rounds. Another server is first in each round. */
     void measure() throws IOException {
         for (int number = 0; number < run.rounds(); number++) {
+            // A server that has had no turn for some seconds may have begun to compress its log.
+            entrants.values().forEach(entrant -> entrant.process().awaitIdle());
             Results.Round round = new Results.Round(Machine.busyShare());
             List<Map.Entry<String, Entrant>> order = Turns.order(List.copyOf(entrants.entrySet()), number);
             for (RedisWorkload workload : workloads) {
