@@ -67,10 +67,10 @@ class FileHeaderTest {
 
     @Test
     void aFileThatOnlyNewerVersionsReadIsRefusedAsSuch() {
-        ByteBuffer newer = withChecksum(header().putShort(12, (short) 6).putShort(14, (short) 5));
+        ByteBuffer newer = withChecksum(header().putShort(12, (short) 7).putShort(14, (short) 6));
         assertThatThrownBy(() -> FileHeader.decode(newer, NAME))
                 .isInstanceOf(UnsupportedVersionException.class)
-                .hasMessage(NAME + " needs a newer Varve: its format is version 6, this program reads up to version 4");
+                .hasMessage(NAME + " needs a newer Varve: its format is version 7, this program reads up to version 5");
     }
 
     @Test
