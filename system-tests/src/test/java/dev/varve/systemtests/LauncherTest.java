@@ -3,6 +3,7 @@ package dev.varve.systemtests;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.lang.reflect.Method;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -329,6 +330,32 @@ class LauncherTest {
         assertThat(launch(Map.of(), "get", "key")).contains(compiler, "-XX:+UseSerialGC");
         for (String longer : List.of("server", "import", "backup", "restore", "bench")) {
             assertThat(launch(Map.of(), longer)).doesNotContain(compiler, "-XX:+UseSerialGC");
+        }
+    }
+
+    @Test
+    void aRestoreCompilesTheSameMethodsApartAndPrintsNothingAboutIt() throws Exception {
+        assertThat(launch(Map.of(), "restore"))
+                .containsSubsequence(
+                        "-XX:CompileCommand=quiet",
+                        "-XX:CompileCommand=dontinline,dev.varve.storage.index.Memtable::add");
+    }
+
+    /** The JVM says nothing if such a method has got another name. */
+    @Test
+    void theMethodsThatAServerCompilesApartExist() throws Exception {
+        String option = "-XX:CompileCommand=dontinline,";
+        List<String> named = launch(Map.of(), "server").stream()
+                .filter(argument -> argument.startsWith(option))
+                .toList();
+
+        assertThat(named).isNotEmpty();
+        for (String argument : named) {
+            String[] names = argument.substring(option.length()).split("::", -1);
+            assertThat(Class.forName(names[0], false, getClass().getClassLoader())
+                            .getDeclaredMethods())
+                    .extracting(Method::getName)
+                    .contains(names[1]);
         }
     }
 
