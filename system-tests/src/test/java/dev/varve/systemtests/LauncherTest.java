@@ -359,6 +359,16 @@ class LauncherTest {
         }
     }
 
+    /** Bash 3.2, which macOS has, expands the braces first, and then assigns once for each name in them. */
+    @Test
+    void noDeclarationOfAnArrayHasAListInBraces() throws Exception {
+        for (String launcher : List.of("varve", "packaging/varve")) {
+            assertThat(root.resolve(launcher))
+                    .content()
+                    .doesNotContainPattern("(readonly|local|declare)( -\\w+)* \\w+=\\([^)]*(?<!\\$)\\{[^})]*,");
+        }
+    }
+
     @Test
     void backupsAndRestoresHaveTheSameHeapOnEveryMachine() throws Exception {
         assertThat(launch(Map.of(), "backup", "run")).contains("-Xmx320m");
