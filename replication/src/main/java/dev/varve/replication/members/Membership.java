@@ -139,7 +139,8 @@ public final class Membership {
         if (leads == null) {
             callback.accept(new StoreException(Kind.NO_LEADER, "no leader is known; nothing was changed"));
         } else if (leads.equals(transport.identity().node())) {
-            changeHere(change, node, sender, callback);
+            // A transfer blocks, and the caller may be the event loop of many clients.
+            transport.scheduleOnWorker(() -> changeHere(change, node, sender, callback), 0);
         } else {
             byte[] body = new BodyWriter(64)
                     .u8(change.number())

@@ -63,7 +63,7 @@ public interface ShardReplica extends Replica {
 
     /**
      * Begins to transfer leadership. If the successor does not take over within an election timeout, this replica
-     * continues to lead. May wait for the lock of the Raft node.
+     * continues to lead. May wait for the lock of the Raft node, and for half an election timeout.
      *
      * @param node the successor; null for the most up-to-date one
      * @return why the transfer cannot begin, or null

@@ -202,7 +202,8 @@ public final class GroupChanges {
 
     /**
      * Transfers leadership to the given member, or to the most up-to-date one. Returns before the transfer has
-     * happened. If the successor does not take over within an election timeout, this node continues to lead.
+     * happened. If the successor does not take over within an election timeout, this node continues to lead. May block
+     * for half an election timeout, while entries are in flight.
      *
      * @param name the name of the successor, or null
      * @return why the transfer cannot start, or null

@@ -29,6 +29,7 @@ import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -47,7 +48,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>{@link #watchElectionTimer} cures the first two cases, and {@link #handlePreVoteRequest} the third. Neither skips
  * the pre-vote, so a node that is cut off still cannot depose a leader. {@link #restoreReplicators} corrects a leader
- * that forgets members. Thread-safe.
+ * that forgets members. {@link #transferLeadershipTo} applies the entries in flight before a transfer. Thread-safe.
  */
 final class RaftNode extends NodeImpl {
 
@@ -64,6 +65,11 @@ final class RaftNode extends NodeImpl {
     private static final Field LOG_MANAGER = field(NodeImpl.class, "logManager");
 
     private static final Field ENTRIES = field(LogManagerImpl.class, "logsInMemory");
+
+    /** Nor whether a change of members is in progress. */
+    private static final Field CHANGE = field(NodeImpl.class, "confCtx");
+
+    private static final Field CHANGE_STAGE = field(CHANGE.getType(), "stage");
 
     private final EntryMemory.Part memory;
     private final Log log;
@@ -130,6 +136,36 @@ final class RaftNode extends NodeImpl {
         } finally {
             writeLock.unlock();
         }
+    }
+
+    /**
+     * Lets the entries in flight be applied before the transfer begins. JRaft waits only until the successor has them,
+     * and may then report their outcome as unknown. The write lock blocks new entries. A disk may hang, so the wait
+     * ends after half an election timeout.
+     */
+    @Override
+    public Status transferLeadershipTo(PeerId successor) {
+        writeLock.lock();
+        try {
+            long end =
+                    ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(getOptions().getElectionTimeoutMs() / 2);
+            while (mayTransfer() && hasEntriesInFlight() && end - ticker.nanos() > 0) {
+                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
+            }
+            return super.transferLeadershipTo(successor);
+        } finally {
+            writeLock.unlock();
+        }
+    }
+
+    /** JRaft refuses a transfer during a change of members. Applying that change also needs the write lock. */
+    private boolean mayTransfer() {
+        return getNodeState() == State.STATE_LEADER
+                && read(CHANGE_STAGE, read(CHANGE, this)).toString().equals("STAGE_NONE");
+    }
+
+    private boolean hasEntriesInFlight() {
+        return getLastAppliedLogIndex() < logManager().getLastLogIndex();
     }
 
     private record Replicated(ThreadId replicator) implements CommitNotices.Follower {

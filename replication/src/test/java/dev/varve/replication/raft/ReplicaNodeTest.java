@@ -29,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -138,6 +139,47 @@ class ReplicaNodeTest {
         Eventually.until("it leads again", () -> leader.node().leadingTerm() == term);
 
         assertThat(leader.state().log().clock().micros()).isGreaterThan(before);
+    }
+
+    /** Only the successor has the write when the transfer begins, so it is not committed yet. */
+    @Test
+    void aWriteInFlightIsAnsweredBeforeItsLeaderHandsOver() throws Exception {
+        Cluster.Member leader = foundWith("before");
+        Cluster.Member successor = followers(leader).getFirst();
+        long durable = successor.state().log().durableIndex();
+        List<CountDownLatch> gates =
+                List.of(leader.holdSyncs(), followers(leader).getLast().holdSyncs());
+        CompletableFuture<Long> pending = Cluster.put(leader.node(), "k".getBytes(UTF_8), "v".getBytes(UTF_8));
+        try {
+            Eventually.until(
+                    "the successor has it", () -> successor.state().log().durableIndex() > durable);
+            Thread transfer = Thread.ofPlatform().start(() -> {
+                var _ = leader.node().changes().transfer(successor.name());
+            });
+            Eventually.until("the transfer waits or has begun", () -> transfer.getState() != Thread.State.RUNNABLE);
+            assertThatThrownBy(() -> pending.get(200, TimeUnit.MILLISECONDS)).isInstanceOf(TimeoutException.class);
+        } finally {
+            gates.forEach(CountDownLatch::countDown);
+        }
+
+        assertThat(pending.get()).isEqualTo(2);
+        Eventually.until("the successor leads", () -> successor.node().leadingTerm() > 0);
+    }
+
+    @Test
+    void aLeaderWhoseDiskHangsStillHandsOver() throws Exception {
+        Cluster.Member leader = foundWith("before");
+        Cluster.Member successor = followers(leader).getFirst();
+        CountDownLatch gate = leader.holdSyncs();
+        try {
+            var _ = Cluster.put(leader.node(), "k".getBytes(UTF_8), "v".getBytes(UTF_8));
+            Eventually.until("the successor has applied it", () -> value(successor, "k") != null);
+
+            assertThat(leader.node().changes().transfer(successor.name())).isNull();
+            Eventually.until("the successor leads", () -> successor.node().leadingTerm() > 0);
+        } finally {
+            gate.countDown();
+        }
     }
 
     @Test
