@@ -129,7 +129,7 @@ class FieldExpiryTest {
         start(ClusterLevel.HIGHEST);
         expect("CONFIG SET notify-keyspace-events Kg = +OK"); // It holds before the first write, too.
         expect("HSETEX h PX 1 FIELDS 1 a 1 = :1 | SET k 1 = +OK");
-        String dump = call("DUMP h").split(" ", 2)[1];
+        String dump = Dumps.bytes(Dumps.ask(redis, "DUMP", "h"));
         Thread.sleep(5); // A dump has the deadlines by the wall clock.
         try (RedisSocket listener =
                 new RedisSocket(Objects.requireNonNull(server.respAddress()).getPort())) {
