@@ -242,6 +242,18 @@ class KeyCounterTest {
     }
 
     @Test
+    @Tag("proof")
+    void aFewDeadlinesAreCountedAmongManyThatWereRemoved() {
+        int keys = 110_000;
+        change(0, keys, _ -> Action.PUT_LATE);
+        store.flush();
+        change(0, keys, i -> i % 20_000 == 0 ? Action.NONE : Action.PUT);
+        assertThat(count().expires()).isEqualTo(6);
+        change(1, 2, _ -> Action.PUT_SOON);
+        assertThat(count().expires()).isEqualTo(7);
+    }
+
+    @Test
     void aFailedCountIsNotKept() {
         change(0, 2000, _ -> Action.PUT);
         assertThat(tally.step()).isNull();

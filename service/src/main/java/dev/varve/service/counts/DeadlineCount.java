@@ -6,16 +6,18 @@ import dev.varve.storage.Stored;
 import dev.varve.storage.engine.DeadlineIndex;
 import dev.varve.storage.engine.KeySample;
 import dev.varve.storage.format.DeadlineRow;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.DoubleAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Estimates how many keys of some ranges have a deadline, from the {@linkplain DeadlineRow deadline rows} of the whole
  * store. A plain put or delete leaves the row of its key behind, so the count looks the keys up: the first thousands
- * one by one, and later one for a growing group. A sample of the {@link DeadlineIndex} adds the keys without rows. Not
- * thread-safe.
+ * one by one, and later one for a growing group.
+ *
+ * <p>A sample of the {@link DeadlineIndex} adds the keys without rows. Hidden versions, passed deadlines and other
+ * ranges can leave it too few hits. Then the count reads the entries of the index as it reads rows. Not thread-safe.
  */
 final class DeadlineCount implements KeySample.Visitor {
 
@@ -30,6 +32,17 @@ final class DeadlineCount implements KeySample.Visitor {
 
     private static final int INDEXED_SAMPLE_KEYS = 8192;
 
+    /** With so many hits, the standard error of that sample is at most 2 %. */
+    private static final int HITS_MIN = 2048;
+
+    /** An index with more entries is only sampled. */
+    private static final long READ_ENTRIES_MAX = 1_000_000;
+
+    /** An entry of the index costs as much as so many rows, since its key is in another block. */
+    private static final int ENTRY_ROWS = 8;
+
+    private record Hit(long deadlineMicros, double weight) {}
+
     private static final long REST_MICROS = TimeUnit.MINUTES.toMicros(1);
 
     private final Store store;
@@ -37,8 +50,13 @@ final class DeadlineCount implements KeySample.Visitor {
     private final long nowMicros;
     private final Drift drift;
 
-    /** Null when the count is complete. */
+    /** Null when the rows are counted. */
     private @Nullable KeySample sample;
+
+    /** The row at which the reading of the index goes on; null unless it is being read. */
+    private byte @Nullable [] nextEntry;
+
+    private long entriesRead;
 
     private long keys;
     private long staleRows;
@@ -59,25 +77,45 @@ final class DeadlineCount implements KeySample.Visitor {
 
     /** Counts some rows; returns false at the end. May wait for the disk. */
     boolean step() {
-        if (sample != null && !store.reader().read(sample, Count.STEP_ENTRIES)) {
+        if (nextEntry != null) {
+            readIndex(nextEntry);
+        } else if (sample != null && !store.reader().read(sample, Count.STEP_ENTRIES)) {
             sample = null;
             closeGroup();
-            countIndexed();
+            sampleIndex();
         }
-        return sample != null;
+        return sample != null || nextEntry != null;
     }
 
-    private void countIndexed() {
-        long withRows = keys;
-        DoubleAdder indexed = new DoubleAdder();
-        store.state().deadlineIndex().sample(INDEXED_SAMPLE_KEYS, (key, deadline, weight) -> {
+    private void sampleIndex() {
+        List<Hit> hits = new ArrayList<>();
+        long entries = store.state().deadlineIndex().sample(INDEXED_SAMPLE_KEYS, (key, deadline, weight) -> {
             if (deadline > nowMicros && Tally.contains(ranges, key)) {
-                indexed.add(weight);
-                long counted = withRows + Math.round(indexed.sum());
-                drift.expiring(deadline, counted - keys);
-                keys = counted;
+                hits.add(new Hit(deadline, weight));
             }
         });
+        if (hits.size() < HITS_MIN && entries > INDEXED_SAMPLE_KEYS && entries <= READ_ENTRIES_MAX) {
+            nextEntry = DeadlineRow.of(nowMicros + 1);
+            hits.removeIf(hit -> hit.deadlineMicros < Long.MAX_VALUE); // The reading ends before this deadline.
+        }
+        double sum = (double) keys;
+        for (Hit hit : hits) {
+            sum += hit.weight;
+            drift.expiring(hit.deadlineMicros, Math.round(sum) - keys);
+            keys = Math.round(sum);
+        }
+    }
+
+    private void readIndex(byte[] from) {
+        DeadlineIndex.Page page = store.state().deadlineIndex().read(from, Long.MAX_VALUE, Count.STEP_ENTRIES, false);
+        page.keys().forEach(row -> key(row, 0, 1));
+        entriesRead += page.passed();
+        byte[] next = page.next();
+        if (next == null || DeadlineRow.deadlineMicros(next) == Long.MAX_VALUE) {
+            closeGroup();
+            next = null;
+        }
+        nextEntry = next;
     }
 
     @Override
@@ -103,14 +141,21 @@ final class DeadlineCount implements KeySample.Visitor {
             return;
         }
         long deadline = DeadlineRow.deadlineMicros(lastRow);
-        Stored found = store.reader().newest().find(DeadlineRow.key(lastRow), false);
-        if (found != null && found.deadlineMicros() == deadline) {
+        if (isLive(DeadlineRow.key(lastRow), deadline)) {
             keys += groupRows;
             drift.expiring(deadline, groupRows);
         } else {
             staleRows += groupRows;
         }
         groupRows = 0;
+    }
+
+    private boolean isLive(byte[] key, long deadlineMicros) {
+        if (nextEntry != null) {
+            return Boolean.TRUE.equals(store.reader().newest().isIndexed(key, deadlineMicros, false));
+        }
+        Stored found = store.reader().newest().find(key, false);
+        return found != null && found.deadlineMicros() == deadlineMicros;
     }
 
     @Override
@@ -128,7 +173,7 @@ final class DeadlineCount implements KeySample.Visitor {
     }
 
     boolean isOutdated(long nowMicros) {
-        return drift.outdates(keys, nowMicros)
-                && (staleRows + foreignRows < COSTLY_ROWS || drift.ageMicros(nowMicros) >= REST_MICROS);
+        boolean wasCheap = staleRows + foreignRows + ENTRY_ROWS * entriesRead < COSTLY_ROWS;
+        return drift.outdates(keys, nowMicros) && (wasCheap || drift.ageMicros(nowMicros) >= REST_MICROS);
     }
 }

@@ -84,9 +84,13 @@ public final class DeadlineIndex {
                 sources(view.version()).stream().allMatch(source -> source.nextMicros(0) == DeadlineSource.NONE));
     }
 
-    /** Looks up so many entries, or all if there are no more, and visits the live ones. */
-    public void sample(int size, Visitor visitor) {
-        var _ = visible.inBackground(view -> {
+    /**
+     * Looks up so many entries, or all if there are no more, and visits the live ones.
+     *
+     * @return the number of all entries, hidden versions included
+     */
+    public long sample(int size, Visitor visitor) {
+        return visible.inBackground(view -> {
             List<DeadlineSource> sources = sources(view.version());
             long[] counts = sources.stream().mapToLong(DeadlineSource::count).toArray();
             double weight = Math.max(1, (double) LongStream.of(counts).sum() / size);
@@ -98,7 +102,7 @@ public final class DeadlineIndex {
                     sample(view, sources.get(i), wanted, wanted * weight, visitor);
                 }
             }
-            return sources;
+            return passed;
         });
     }
 
