@@ -1,5 +1,7 @@
 """Celery, with the server as broker and as store of results."""
 
+import gc
+
 from celery import Celery
 
 from scenario import LOGIN, PASSWORD, SENTINELS, URL, WORKS, each_number, expect, say
@@ -20,6 +22,8 @@ def double(self, number):
 
 
 def send(number):
+    if number % 100 == 0:
+        gc.collect()
     result = double.apply_async([number], countdown=0.2 if number % 10 == 1 else None, ignore_result=number > 10)
     if number in (3, 4):
         expect("the result", result.get(timeout=100), 2 * number)
@@ -30,4 +34,7 @@ def send(number):
 if WORKS:
     app.worker_main(["worker"])
 else:
+    # redis-py before 6.2 deadlocks if Python collects a lost subscription while its pool makes a new connection.
+    # So the sender collects garbage only between jobs.
+    gc.disable()
     each_number(send)
