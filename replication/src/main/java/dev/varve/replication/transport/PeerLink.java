@@ -6,6 +6,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.PingRequest;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.CompositeByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
@@ -207,7 +208,11 @@ final class PeerLink {
 
     private void write(Channel channel, Call call) {
         calls.replace(call.number(), call.sent());
-        var _ = channel.write(call.frame().retainedDuplicate(), channel.voidPromise());
+        // Netty would join the parts of a composite on the heap, before it copies them for the socket.
+        Iterable<ByteBuf> parts = call.frame() instanceof CompositeByteBuf all ? all : List.of(call.frame());
+        for (ByteBuf part : parts) {
+            var _ = channel.write(part.retainedDuplicate(), channel.voidPromise());
+        }
         if (!flushing) {
             flushing = true;
             // Flush after the calls that are already queued, so that they share one system call.

@@ -12,16 +12,19 @@ import com.alipay.sofa.jraft.rpc.RpcProcessor;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
 import com.google.protobuf.ByteString;
+import com.sun.management.ThreadMXBean;
 import dev.varve.storage.io.Ticker;
 import dev.varve.testkit.network.FaultProxy;
 import dev.varve.testkit.network.Framing;
 import io.netty.util.concurrent.EventExecutor;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.SplittableRandom;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
@@ -198,6 +201,22 @@ class RaftTransportTest {
         assertThat(response.getTerm()).isEqualTo(7);
         assertThat(appends.requests.getFirst().getData().toByteArray()).isEqualTo(data);
         assertThat(appends.requests.getFirst()).isEqualTo(append(7, data));
+    }
+
+    @Test
+    void largeEntriesAreSentWithoutACopyOnTheHeap() throws Exception {
+        RaftTransport caller = peers.start("a");
+        NettyRpcClient client = peers.client(caller);
+        peers.start("b").handle(new Appends(Runnable::run));
+        AppendEntriesRequest request = append(7, new byte[8 << 20]);
+        client.invokeSync(Peers.endpoint("b"), request, LONG_MILLIS); // The first call connects, and loads classes.
+        ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+        Callable<Long> allocated = threads::getCurrentThreadAllocatedBytes;
+        long before = caller.network.loop.submit(allocated).get();
+
+        client.invokeSync(Peers.endpoint("b"), request, LONG_MILLIS);
+
+        assertThat(caller.network.loop.submit(allocated).get() - before).isLessThan(1 << 20);
     }
 
     @Test
