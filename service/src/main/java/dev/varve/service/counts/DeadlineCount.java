@@ -41,9 +41,9 @@ final class DeadlineCount implements KeySample.Visitor {
     /** An entry of the index costs as much as so many rows, since its key is in another block. */
     private static final int ENTRY_ROWS = 8;
 
-    private record Hit(long deadlineMicros, double weight) {}
-
     private static final long REST_MICROS = TimeUnit.MINUTES.toMicros(1);
+
+    private record Hit(long deadlineMicros, double weight) {}
 
     private final Store store;
     private final List<KeyRange> ranges;
@@ -111,7 +111,8 @@ final class DeadlineCount implements KeySample.Visitor {
         page.keys().forEach(row -> key(row, 0, 1));
         entriesRead += page.passed();
         byte[] next = page.next();
-        if (next == null || DeadlineRow.deadlineMicros(next) == Long.MAX_VALUE) {
+        // Writers may add deadlines as fast as they are read.
+        if (next == null || DeadlineRow.deadlineMicros(next) == Long.MAX_VALUE || entriesRead > 2 * READ_ENTRIES_MAX) {
             closeGroup();
             next = null;
         }
