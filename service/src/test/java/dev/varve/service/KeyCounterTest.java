@@ -244,12 +244,13 @@ class KeyCounterTest {
     @Test
     @Tag("proof")
     void aFewDeadlinesAreCountedAmongManyThatWereRemoved() {
-        int keys = 110_000;
+        int keys = 900_000;
         change(0, keys, _ -> Action.PUT_LATE);
         store.flush();
-        change(0, keys, i -> i % 20_000 == 0 ? Action.NONE : Action.PUT);
+        change(0, keys, i -> i % 150_000 == 100_000 ? Action.NONE : Action.PUT);
         assertThat(count().expires()).isEqualTo(6);
-        change(1, 2, _ -> Action.PUT_SOON);
+        change(1, 2, _ -> Action.PUT_LATE);
+        simulated.clock().advance(Duration.ofMinutes(1)); // A costly count is kept for so long.
         assertThat(count().expires()).isEqualTo(7);
     }
 

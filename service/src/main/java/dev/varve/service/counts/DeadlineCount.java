@@ -132,7 +132,8 @@ final class DeadlineCount implements KeySample.Visitor {
         }
         lastRow = row;
         groupRows += weight;
-        if (groupRows >= (keys + staleRows / GROUP_DISCOUNT) / SampledCount.GAP_DIVISOR) {
+        long stale = nextEntry == null ? staleRows : 0; // The entries that are read have their own limit.
+        if (groupRows >= (keys + stale / GROUP_DISCOUNT) / SampledCount.GAP_DIVISOR) {
             closeGroup();
         }
     }
