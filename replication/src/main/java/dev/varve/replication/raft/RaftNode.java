@@ -286,10 +286,16 @@ final class RaftNode extends NodeImpl {
      * Also grants the pre-vote to an unknown candidate with a newer log, if no leader is known. That log may have
      * members that this node has not heard of (Ongaro, "Consensus: Bridging Theory and Practice", section 4.1). A
      * pre-vote binds nobody: the vote itself follows JRaft's rules.
+     *
+     * <p>A leader grants none. JRaft's does if one follower has been silent for an election timeout, so that follower
+     * could depose it after a pause.
      */
     @Override
     public Message handlePreVoteRequest(RequestVoteRequest request) {
         Message answer = super.handlePreVoteRequest(request);
+        if (answer instanceof RequestVoteResponse grant && grant.getGranted() && isLeader()) {
+            return grant.toBuilder().setGranted(false).build();
+        }
         if (answer instanceof RequestVoteResponse refusal
                 && !refusal.getGranted()
                 && !refusal.hasErrorResponse()

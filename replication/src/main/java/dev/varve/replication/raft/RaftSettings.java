@@ -30,7 +30,7 @@ final class RaftSettings {
 
     /**
      * A new member gets a vote only if it also lacks at most this many bytes, or at most {@link #CATCH_UP_MARGIN_MIN}
-     * entries. It must store them within an election timeout. Otherwise a leader that needs its vote steps down.
+     * entries. It must store them in two election timeouts. Otherwise a leader that needs its vote steps down.
      */
     static final long CATCH_UP_BYTES = 8 << 20;
 
@@ -57,6 +57,26 @@ final class RaftSettings {
                         true);
 
         private ShardSenders() {}
+    }
+
+    /**
+     * Lets a leader wait two election timeouts for a majority before it steps down. JRaft's setter allows at most one.
+     * Then a leader gives up after a pause that its followers would have sat out. JRaft also takes this time as its
+     * lease for reads, but no read relies on that: see {@link ReadLease}.
+     */
+    private static final class PatientLeader extends NodeOptions {
+
+        private final int leastMillis;
+
+        PatientLeader(int electionMillis) {
+            this.leastMillis = 2 * electionMillis;
+        }
+
+        /** JRaft's own value is longer while {@link ElectionHaste} waits for slow disks. */
+        @Override
+        public int getLeaderLeaseTimeoutMs() {
+            return Math.max(leastMillis, super.getLeaderLeaseTimeoutMs());
+        }
     }
 
     private RaftSettings() {}
@@ -100,7 +120,7 @@ final class RaftSettings {
         raft.setMaxElectionDelayMs(options.electionSpreadMillis());
         raft.setOpenStatistics(false);
 
-        NodeOptions all = new NodeOptions();
+        NodeOptions all = new PatientLeader(options.electionMillis());
         all.setServiceFactory(parts);
         all.setFsm(state);
         all.setRaftOptions(raft);

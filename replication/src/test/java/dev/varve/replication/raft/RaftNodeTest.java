@@ -4,11 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.alipay.sofa.jraft.NodeManager;
-import com.alipay.sofa.jraft.rpc.RaftServerService;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import dev.varve.testkit.CrashMode;
 import dev.varve.testkit.SimulatedFileSystem;
+import java.time.Duration;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -21,7 +21,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** A majority of voters elects a leader, wherever a change of members was interrupted. */
+/** A majority of voters elects a leader, wherever a change of members was interrupted. A short silence deposes none. */
 @Tag("proof")
 @Timeout(300)
 @Execution(ExecutionMode.CONCURRENT)
@@ -150,19 +150,63 @@ class RaftNodeTest {
         }
     }
 
+    /** The clock starts before the last answer of the follower, so a slow machine cannot fail this test. */
+    @Test
+    void aLeaderWaitsTwoElectionTimeoutsForItsMajority() throws Exception {
+        try (Cluster cluster = new Cluster("patient", Cluster.CALM_MILLIS)) {
+            Cluster.Member follower = foundPair(cluster);
+            RaftNode leader = raftNode(cluster, cluster.leader());
+            long begin = System.nanoTime();
+            write(cluster);
+            cluster.crash(follower, SimulatedFileSystem::killed);
+
+            Eventually.until("the leader has stepped down", () -> !leader.isLeader());
+            assertThat(Duration.ofNanos(System.nanoTime() - begin))
+                    .isGreaterThan(Duration.ofMillis(2L * Cluster.CALM_MILLIS));
+        }
+    }
+
+    @Test
+    void aSilentFollowerGetsNoPreVoteFromItsLeader() throws Exception {
+        try (Cluster cluster = new Cluster("silent", Cluster.CALM_MILLIS)) {
+            Cluster.Member follower = foundPair(cluster);
+            Cluster.Member leader = cluster.leader();
+            String candidate = follower.memberId();
+            cluster.crash(follower, SimulatedFileSystem::killed);
+
+            Eventually.until("the pre-vote is granted", () -> grantsPreVote(cluster, leader, candidate, 1000));
+            assertThat(raftNode(cluster, leader).isLeader()).isFalse();
+        }
+    }
+
+    /** Founds a group of two voters, and returns the follower. */
+    private static Cluster.Member foundPair(Cluster cluster) throws Exception {
+        found(cluster);
+        Cluster.Member follower = cluster.member("b");
+        cluster.start(follower);
+        takeIn(cluster, follower, true);
+        return follower;
+    }
+
+    private static RaftNode raftNode(Cluster cluster, Cluster.Member member) {
+        return (RaftNode) NodeManager.getInstance().get(cluster.name(), RaftSettings.peer(member.memberId()));
+    }
+
     private static boolean grantsPreVote(Cluster cluster, Cluster.Member asked, long lastLogTerm) {
-        var node =
-                (RaftServerService) NodeManager.getInstance().get(cluster.name(), RaftSettings.peer(asked.memberId()));
+        return grantsPreVote(cluster, asked, "unknown:1", lastLogTerm);
+    }
+
+    private static boolean grantsPreVote(Cluster cluster, Cluster.Member asked, String candidate, long lastLogTerm) {
         RequestVoteRequest request = RequestVoteRequest.newBuilder()
                 .setPreVote(true)
                 .setGroupId(cluster.name())
-                .setServerId("unknown:1")
+                .setServerId(candidate)
                 .setPeerId(asked.memberId())
                 .setTerm(1001)
                 .setLastLogIndex(1)
                 .setLastLogTerm(lastLogTerm)
                 .build();
-        return ((RequestVoteResponse) node.handlePreVoteRequest(request)).getGranted();
+        return ((RequestVoteResponse) raftNode(cluster, asked).handlePreVoteRequest(request)).getGranted();
     }
 
     /** Holds the syncs of a machine from a certain one on, until it is closed. */
