@@ -287,8 +287,8 @@ final class RaftNode extends NodeImpl {
      * members that this node has not heard of (Ongaro, "Consensus: Bridging Theory and Practice", section 4.1). A
      * pre-vote binds nobody: the vote itself follows JRaft's rules.
      *
-     * <p>A leader grants none. JRaft's does if one follower has been silent for an election timeout, so that follower
-     * could depose it after a pause.
+     * <p>A leader grants none, unless it is handing over. JRaft's does if one follower has been silent for an election
+     * timeout, so that follower could depose it after a pause.
      */
     @Override
     public Message handlePreVoteRequest(RequestVoteRequest request) {

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The time for which a leader answers reads without asking other nodes. It starts when the leader began to ask a
  * majority that then confirmed it. It is shorter than the shortest time that those followers wait for their leader
- * ({@link ElectionHaste}). JRaft also has a lease, but that one relies on the usual waiting time.
+ * ({@link ElectionHaste}). JRaft's own lease lasts longer than the followers wait, so no read may rely on it.
  *
  * <p>The lease assumes that the clocks of the nodes run at the same speed. It also assumes that no vote request from
  * before its start arrives after it, because of the network or because the candidate's disk was slow to store its own
