@@ -21,14 +21,23 @@ def double(self, number):
     return 2 * number
 
 
+@app.task(name="has_started")
+def has_started():
+    return True
+
+
 def send(number):
     if number % 100 == 0:
         gc.collect()
     result = double.apply_async([number], countdown=0.2 if number % 10 == 1 else None, ignore_result=number > 10)
     if number in (3, 4):
         expect("the result", result.get(timeout=100), 2 * number)
-    if number == 5:
-        expect("the workers that answer", len(app.control.ping(timeout=60, limit=1)), 1)
+
+
+def ping():
+    """A ping is a message, which a worker misses while it starts or fails over. So this runs before the first kill."""
+    expect("the worker has started", has_started.delay().get(timeout=100), True)
+    expect("the workers that answer", len(app.control.ping(timeout=60, limit=1)), 1)
 
 
 if WORKS:
@@ -37,4 +46,5 @@ else:
     # redis-py before 6.2 deadlocks if Python collects a lost subscription while its pool makes a new connection.
     # So the sender collects garbage only between jobs.
     gc.disable()
+    ping()
     each_number(send)
