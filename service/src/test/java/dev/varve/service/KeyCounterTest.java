@@ -254,6 +254,45 @@ class KeyCounterTest {
         assertThat(count().expires()).isEqualTo(7);
     }
 
+    /** Writes keys between the two ranges. Their deadlines are in another order than the keys. */
+    private void putForeignDeadlines(int keys) {
+        String prefix = new String(key(GAP_START), US_ASCII);
+        for (int from = 0; from < keys; from += 2000) {
+            Write write = new Write();
+            for (int i = from; i < from + 2000; i++) {
+                write.put(
+                        (prefix + i).getBytes(US_ASCII), new byte[1], LATE.plusMillis(random.nextInt(keys) - keys / 2));
+            }
+            submit(write);
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    void aFewDeadlinesAreCountedBesideMillionsInOtherRanges() {
+        int foreign = 2_000_000;
+        change(0, 120_000, i -> i % 1000 == 0 || i == GAP_START - 1 || i == GAP_END ? Action.PUT_LATE : Action.PUT);
+        putForeignDeadlines(foreign);
+        store.flush();
+        assertThat(count().expires()).isEqualTo(truth().expires());
+        assertThat(steps).as("the other keys are not read").isLessThan(foreign / 512 / 4);
+    }
+
+    @Test
+    @Tag("proof")
+    void keysThatAreRenewedDuringACountAreCountedOnceAndDoNotProlongIt() {
+        change(0, 120_000, i -> i < 1000 ? Action.PUT_LATE : Action.PUT);
+        putForeignDeadlines(20_000);
+        KeyCount count = null;
+        for (steps = 1; count == null; steps++) {
+            assertThat(steps).isLessThan(2000);
+            simulated.clock().advance(Duration.ofSeconds(1));
+            change(0, 1000, _ -> Action.PUT_LATE);
+            count = tally.step();
+        }
+        assertThat(count.expires()).isEqualTo(1000);
+    }
+
     @Test
     void aFailedCountIsNotKept() {
         change(0, 2000, _ -> Action.PUT);

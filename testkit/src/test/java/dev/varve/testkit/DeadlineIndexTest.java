@@ -23,9 +23,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.DoubleAdder;
 import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -95,6 +97,29 @@ class DeadlineIndexTest {
         return keys;
     }
 
+    /** Reads the keys between pairs of bounds page by page. Returns how many keys the pages had, others included. */
+    private int assertReadWithin(Store store, int limit, int... bounds) {
+        List<DeadlineIndex.Range> ranges = IntStream.range(0, bounds.length / 2)
+                .mapToObj(i -> new DeadlineIndex.Range(key(bounds[2 * i]), key(bounds[2 * i + 1])))
+                .toList();
+        List<String> keys = new ArrayList<>();
+        byte[] from = DeadlineRow.of(0);
+        do {
+            DeadlineIndex.Page page = store.state().deadlineIndex().readWithin(ranges, from, limit);
+            page.keys().forEach(key -> keys.add(HexFormat.of().formatHex(key)));
+            from = page.next();
+        } while (from != null && DeadlineRow.deadlineMicros(from) < Long.MAX_VALUE);
+        assertThat(keys).isSorted().doesNotHaveDuplicates();
+        Set<String> found = Set.copyOf(keys);
+        for (int i = 0; i < bounds.length; i += 2) {
+            assertThat(model.subMap(bounds[i], bounds[i + 1]).entrySet())
+                    .filteredOn(key -> key.getValue() < Long.MAX_VALUE)
+                    .map(key -> HexFormat.of().formatHex(DeadlineRow.of(key.getValue(), key(key.getKey()))))
+                    .allMatch(found::contains);
+        }
+        return keys.size();
+    }
+
     private static double count(Store store) {
         DoubleAdder count = new DoubleAdder();
         store.state().deadlineIndex().sample(8192, (key, deadline, weight) -> count.add(weight));
@@ -137,6 +162,10 @@ class DeadlineIndexTest {
                         for (int i = random.nextInt(300); i > 0; i--) {
                             change(store, random, deadlines);
                         }
+                        assertReadWithin(
+                                store,
+                                1 + random.nextInt(20),
+                                random.ints(4, 0, 700).sorted().toArray());
                         long from = BEGIN + random.nextInt(deadlines);
                         long to = from + 1 + random.nextInt(deadlines);
                         assertThat(read(store, from, to, 1 + random.nextInt(50)))
@@ -160,6 +189,12 @@ class DeadlineIndexTest {
             }
             assertThat(count(store)).isCloseTo(30_000, withinPercentage(0.01));
             store.flush();
+            for (int limit : new int[] {1, 7, 1000}) {
+                assertThat(assertReadWithin(store, limit, 0, 1, 9000, 9900, 9900, 10_000, 29_999, 40_000))
+                        .as("only the blocks of the ranges are read")
+                        .isLessThan(3000);
+            }
+            assertThat(assertReadWithin(store, 1, 30_000, 40_000)).isZero();
             assertThat(read(store, 0, Long.MAX_VALUE, 1000)).isEqualTo(expected(0, Long.MAX_VALUE));
             assertThat(count(store)).isCloseTo(30_000, withinPercentage(0.01));
 
@@ -260,6 +295,13 @@ class DeadlineIndexTest {
                 if (at < whole.sizeBytes(table) * 9 / 10) { // The end has what every read of the table needs.
                     assertThat(keys).as("byte %d", at).hasSizeGreaterThan(500);
                 }
+                DeadlineIndex.Page part = store.state()
+                        .deadlineIndex()
+                        .readWithin(List.of(new DeadlineIndex.Range(key(1_600), null)), DeadlineRow.of(0), 1000);
+                assertThat(part.keys().stream().map(HexFormat.of()::formatHex))
+                        .as("byte %d", at)
+                        .containsAll(expected(BEGIN + 1200, part.unreadMicros()))
+                        .isSubsetOf(expected(0, Long.MAX_VALUE));
                 unread += page.unreadMicros() == Long.MAX_VALUE ? 0 : 1;
                 assertThat(store.scrub().damages()).as("byte %d", at).isNotEmpty();
             }

@@ -3,6 +3,7 @@ package dev.varve.service.counts;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.Stored;
+import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.DeadlineIndex;
 import dev.varve.storage.engine.KeySample;
 import dev.varve.storage.format.DeadlineRow;
@@ -17,7 +18,8 @@ import org.jspecify.annotations.Nullable;
  * one by one, and later one for a growing group.
  *
  * <p>A sample of the {@link DeadlineIndex} adds the keys without rows. Hidden versions, passed deadlines and other
- * ranges can leave it too few hits. Then the count reads the entries of the index as it reads rows. Not thread-safe.
+ * ranges can leave it too few hits. Then the count reads the entries of its ranges from the index, and looks them up in
+ * a snapshot. So a key counts once, also if it gets new deadlines meanwhile. Not thread-safe.
  */
 final class DeadlineCount implements KeySample.Visitor {
 
@@ -36,9 +38,12 @@ final class DeadlineCount implements KeySample.Visitor {
     private static final int HITS_MIN = 2048;
 
     /** An index with more entries is only sampled. */
-    private static final long READ_ENTRIES_MAX = 1_000_000;
+    private static final long READ_ENTRIES_MAX = 5_000_000;
 
-    /** An entry of the index costs as much as so many rows, since its key is in another block. */
+    /** Writers may add entries as fast as they are read. So the reading ends after twice the index, and so many. */
+    private static final long ADDED_ENTRIES = 100_000;
+
+    /** An entry that is read costs as much as so many rows, since its key is in another block. */
     private static final int ENTRY_ROWS = 8;
 
     private static final long REST_MICROS = TimeUnit.MINUTES.toMicros(1);
@@ -47,6 +52,7 @@ final class DeadlineCount implements KeySample.Visitor {
 
     private final Store store;
     private final List<KeyRange> ranges;
+    private final StoredKeys snapshot;
     private final long nowMicros;
     private final Drift drift;
 
@@ -55,6 +61,9 @@ final class DeadlineCount implements KeySample.Visitor {
 
     /** The row at which the reading of the index goes on; null unless it is being read. */
     private byte @Nullable [] nextEntry;
+
+    /** The size of the index when its reading began, or 0. */
+    private long entriesToRead;
 
     private long entriesRead;
 
@@ -67,9 +76,11 @@ final class DeadlineCount implements KeySample.Visitor {
 
     private byte[] lastRow = {};
 
-    DeadlineCount(Store store, List<KeyRange> ranges, long nowMicros) {
+    /** @param snapshot stays open until the last step */
+    DeadlineCount(Store store, List<KeyRange> ranges, StoredKeys snapshot, long nowMicros) {
         this.store = store;
         this.ranges = ranges;
+        this.snapshot = snapshot;
         this.nowMicros = nowMicros;
         this.drift = new Drift(nowMicros);
         this.sample = store.state().sampleNotes(DeadlineRow.of(nowMicros + 1), DeadlineRow.end(), this);
@@ -96,6 +107,7 @@ final class DeadlineCount implements KeySample.Visitor {
         });
         if (hits.size() < HITS_MIN && entries > INDEXED_SAMPLE_KEYS && entries <= READ_ENTRIES_MAX) {
             nextEntry = DeadlineRow.of(nowMicros + 1);
+            entriesToRead = entries;
             hits.removeIf(hit -> hit.deadlineMicros < Long.MAX_VALUE); // The reading ends before this deadline.
         }
         double sum = (double) keys;
@@ -107,12 +119,15 @@ final class DeadlineCount implements KeySample.Visitor {
     }
 
     private void readIndex(byte[] from) {
-        DeadlineIndex.Page page = store.state().deadlineIndex().read(from, Long.MAX_VALUE, Count.STEP_ENTRIES, false);
+        List<DeadlineIndex.Range> wanted = ranges.stream()
+                .map(range -> new DeadlineIndex.Range(range.start(), range.end()))
+                .toList();
+        DeadlineIndex.Page page = store.state().deadlineIndex().readWithin(wanted, from, Count.STEP_ENTRIES);
         page.keys().forEach(row -> key(row, 0, 1));
         entriesRead += page.passed();
         byte[] next = page.next();
-        // Writers may add deadlines as fast as they are read.
-        if (next == null || DeadlineRow.deadlineMicros(next) == Long.MAX_VALUE || entriesRead > 2 * READ_ENTRIES_MAX) {
+        boolean isOutrun = entriesRead > 2 * entriesToRead + ADDED_ENTRIES;
+        if (next == null || DeadlineRow.deadlineMicros(next) == Long.MAX_VALUE || isOutrun) {
             closeGroup();
             next = null;
         }
@@ -154,7 +169,7 @@ final class DeadlineCount implements KeySample.Visitor {
 
     private boolean isLive(byte[] key, long deadlineMicros) {
         if (nextEntry != null) {
-            return Boolean.TRUE.equals(store.reader().newest().isIndexed(key, deadlineMicros, false));
+            return Boolean.TRUE.equals(snapshot.isIndexed(key, deadlineMicros, false));
         }
         Stored found = store.reader().newest().find(key, false);
         return found != null && found.deadlineMicros() == deadlineMicros;
@@ -175,7 +190,7 @@ final class DeadlineCount implements KeySample.Visitor {
     }
 
     boolean isOutdated(long nowMicros) {
-        boolean wasCheap = staleRows + foreignRows + ENTRY_ROWS * entriesRead < COSTLY_ROWS;
+        boolean wasCheap = staleRows + foreignRows + entriesToRead + ENTRY_ROWS * entriesRead < COSTLY_ROWS;
         return drift.outdates(keys, nowMicros) && (wasCheap || drift.ageMicros(nowMicros) >= REST_MICROS);
     }
 }

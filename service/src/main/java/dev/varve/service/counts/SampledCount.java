@@ -1,5 +1,7 @@
 package dev.varve.service.counts;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoredKeys;
@@ -29,6 +31,9 @@ final class SampledCount implements Count, KeySample.Visitor {
 
     /** Null while at least half of the keys have a deadline. Fewer ones could escape the sample. */
     private @Nullable DeadlineCount deadlines;
+
+    /** Null between updates. */
+    private @Nullable StoredKeys snapshot;
 
     private long nowMicros;
     private Iterator<KeyRange> parts = Collections.emptyIterator();
@@ -72,6 +77,7 @@ final class SampledCount implements Count, KeySample.Visitor {
 
     @Override
     public void begin(StoredKeys now, long micros) {
+        snapshot = now;
         nowMicros = micros;
         if (!holds()) {
             keys = 0;
@@ -80,7 +86,7 @@ final class SampledCount implements Count, KeySample.Visitor {
             deadlines = null;
             parts = ranges.iterator();
         } else if (deadlines != null && deadlines.isOutdated(micros)) {
-            deadlines = new DeadlineCount(store, ranges, micros);
+            deadlines = new DeadlineCount(store, ranges, now, micros);
         }
     }
 
@@ -97,7 +103,7 @@ final class SampledCount implements Count, KeySample.Visitor {
             return true;
         }
         if (deadlines == null && keys > EXACT_KEYS_MAX && 2 * expires < keys) {
-            deadlines = new DeadlineCount(store, ranges, nowMicros);
+            deadlines = new DeadlineCount(store, ranges, requireNonNull(snapshot), nowMicros);
         }
         return deadlines != null && deadlines.step();
     }
@@ -132,6 +138,7 @@ final class SampledCount implements Count, KeySample.Visitor {
 
     @Override
     public void close() {
+        snapshot = null;
         sample = null;
     }
 }

@@ -7,12 +7,14 @@ import dev.varve.storage.index.DeadlineSource.Sampled;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.IndexedKey;
+import dev.varve.storage.index.KeyStretch;
 import dev.varve.storage.versions.Version;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.PriorityQueue;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
@@ -24,6 +26,9 @@ import org.jspecify.annotations.Nullable;
  * leaves their table out of a sample. Reads may wait for the disk, and do not count as use of the store. Thread-safe.
  */
 public final class DeadlineIndex {
+
+    /** A page of {@link #readWithin} ends after about so many groups for each key of its limit. */
+    private static final int GROUPS_PER_KEY = 2;
 
     private final VisibleState visible;
     private final Consumer<IOException> failures;
@@ -38,6 +43,17 @@ public final class DeadlineIndex {
      */
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
     public record Page(List<byte[]> keys, byte @Nullable [] next, int passed, long unreadMicros, long revision) {}
+
+    /** The keys of users from a start on and before an end. Null stands for no bound. */
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    public record Range(byte @Nullable [] start, byte @Nullable [] end) {
+
+        private KeyStretch indexKeys() {
+            return new KeyStretch(
+                    IndexKey.of(Frames.USER, start == null ? new byte[0] : start),
+                    end == null ? IndexKey.endOf(Frames.USER) : IndexKey.of(Frames.USER, end));
+        }
+    }
 
     /** Receives a live key of a sample, and for how many keys it stands. */
     @FunctionalInterface
@@ -70,12 +86,29 @@ public final class DeadlineIndex {
      * @param onlyLive false to spare the lookups, and get hidden versions too
      */
     public Page read(byte[] fromRow, long toMicros, int limit, boolean onlyLive) {
-        long fromMicros = DeadlineRow.deadlineMicros(fromRow);
-        byte[] key = DeadlineRow.key(fromRow);
-        IndexedKey from = key.length == 0
-                ? IndexedKey.before(fromMicros)
-                : new IndexedKey(fromMicros, IndexKey.of(Frames.USER, key), 0);
-        return visible.inBackground(view -> new Merge(view, from, toMicros).read(limit, onlyLive));
+        IndexedKey from = place(fromRow);
+        return visible.inBackground(view ->
+                new Merge(view, from, toMicros, source -> source.cursor(from)).read(limit, Long.MAX_VALUE, onlyLive));
+    }
+
+    /**
+     * Reads the keys of some ranges from a row on, hidden versions included. It passes most other keys without a read of
+     * their blocks, but the page may have some. Deadlines that are the largest number are left out.
+     *
+     * @param ranges in order, without overlaps
+     * @param limit the most keys to look at. A page that has passed many other keys ends earlier
+     */
+    public Page readWithin(List<Range> ranges, byte[] fromRow, int limit) {
+        List<KeyStretch> wanted = ranges.stream().map(Range::indexKeys).toList();
+        IndexedKey from = place(fromRow);
+        return visible.inBackground(view -> new Merge(view, from, Long.MAX_VALUE, source -> source.cursor(from, wanted))
+                .read(limit, (long) GROUPS_PER_KEY * limit, false));
+    }
+
+    private static IndexedKey place(byte[] row) {
+        long micros = DeadlineRow.deadlineMicros(row);
+        byte[] key = DeadlineRow.key(row);
+        return key.length == 0 ? IndexedKey.before(micros) : new IndexedKey(micros, IndexKey.of(Frames.USER, key), 0);
     }
 
     /** Returns whether no entry has an indexed deadline, not even a hidden one. */
@@ -135,20 +168,26 @@ public final class DeadlineIndex {
     private final class Merge {
 
         private final VisibleState.View view;
+        private final long fromMicros;
         private final long toMicros;
         private final PriorityQueue<Item> items =
                 new PriorityQueue<>((one, other) -> IndexedKey.compare(one.key, other.key));
 
         private long unreadMicros = Long.MAX_VALUE;
 
-        Merge(VisibleState.View view, IndexedKey from, long toMicros) {
+        Merge(
+                VisibleState.View view,
+                IndexedKey from,
+                long toMicros,
+                Function<DeadlineSource, DeadlineSource.Cursor> cursors) {
             this.view = view;
+            this.fromMicros = from.deadlineMicros();
             this.toMicros = toMicros;
             long laterMicros = DeadlineSource.NONE;
             for (DeadlineSource source : sources(view.version())) {
                 long micros = source.nextMicros(from.deadlineMicros());
                 if (micros != DeadlineSource.NONE && micros < toMicros) {
-                    addGroup(source.cursor(from));
+                    addGroup(cursors.apply(source));
                 } else if (micros != DeadlineSource.NONE) {
                     laterMicros = laterMicros == DeadlineSource.NONE ? micros : Math.min(laterMicros, micros);
                 }
@@ -158,13 +197,19 @@ public final class DeadlineIndex {
             }
         }
 
-        Page read(int limit, boolean onlyLive) {
+        /** @param groupsMax after so many groups, the page ends before the next new deadline */
+        Page read(int limit, long groupsMax, boolean onlyLive) {
             List<byte[]> keys = new ArrayList<>();
             IndexedKey last = IndexedKey.before(0);
             int passed = 0;
+            long groups = 0;
             for (Item item = items.poll(); item != null; item = items.poll()) {
                 boolean isNew = !item.isGroup() && IndexedKey.compare(item.key, last) != 0;
-                if (item.key.deadlineMicros() >= toMicros || (isNew && passed == limit)) {
+                long micros = item.key.deadlineMicros();
+                boolean isFull = item.isGroup()
+                        ? ++groups > groupsMax && micros > Math.max(fromMicros, last.deadlineMicros())
+                        : isNew && passed == limit;
+                if (micros >= toMicros || isFull) {
                     return new Page(keys, row(item.key), passed, unreadMicros, view.revision());
                 }
                 if (isNew) {

@@ -55,10 +55,13 @@ final class DeadlineRecords {
         return Byte.toUnsignedInt(key[KEY_BYTES - 1]);
     }
 
+    static long blockOffset(byte[] key) {
+        return (ByteBuffer.wrap(key).getLong(KEY_BYTES - Long.BYTES) >>> Byte.SIZE) & ((1L << 40) - 1);
+    }
+
     /** @throws IllegalArgumentException or {@link java.nio.BufferUnderflowException} if the payload is malformed */
     static BlockHandle block(byte[] key, ByteBuffer payload) {
-        long offset = (ByteBuffer.wrap(key).getLong(KEY_BYTES - Long.BYTES) >>> Byte.SIZE) & ((1L << 40) - 1);
-        return new BlockHandle(offset, VarInt.getInt(payload, Integer.MAX_VALUE));
+        return new BlockHandle(blockOffset(key), VarInt.getInt(payload, Integer.MAX_VALUE));
     }
 
     /** Notes an entry by the numbers of its data block and of its restart there. A block has fewer than 256. */

@@ -18,6 +18,15 @@ public interface DeadlineSource {
     /** Returns a cursor over the keys from a place on. Creating it reads nothing. */
     Cursor cursor(IndexedKey from);
 
+    /**
+     * Returns such a cursor that leaves out keys beyond some ranges, where that spares a read.
+     *
+     * @param wanted in order, without overlaps
+     */
+    default Cursor cursor(IndexedKey from, List<KeyStretch> wanted) {
+        return cursor(from);
+    }
+
     /** Returns about so many entries, spread evenly over the deadlines; or all, if there are no more. */
     List<Sampled> sample(int wanted) throws IOException;
 

@@ -51,19 +51,32 @@ final class TableDeadlines implements DeadlineSource {
 
     @Override
     public Cursor cursor(IndexedKey from) {
-        return new TreeCursor(from);
+        return new TreeCursor(from, null);
     }
 
-    /** Each call either reads the keys of a record, or moves to a leaf. It goes on behind a damaged block. */
+    @Override
+    public Cursor cursor(IndexedKey from, List<KeyStretch> wanted) {
+        return new TreeCursor(from, wanted);
+    }
+
+    /**
+     * Each call reads the keys of a record, passes unwanted records within a leaf, or moves to a leaf. It goes on
+     * behind a damaged block.
+     */
     private final class TreeCursor implements Cursor {
 
         private final IndexedKey from;
+
+        /** Null for all keys. */
+        private final @Nullable List<KeyStretch> wanted;
+
         private @Nullable Records records;
         private long nextMicros;
         private boolean isAtRecord;
 
-        TreeCursor(IndexedKey from) {
+        TreeCursor(IndexedKey from, @Nullable List<KeyStretch> wanted) {
             this.from = from;
+            this.wanted = wanted;
             this.nextMicros = TableDeadlines.this.nextMicros(from.deadlineMicros());
         }
 
@@ -75,7 +88,7 @@ final class TableDeadlines implements DeadlineSource {
         @Override
         public List<IndexedKey> next() throws IOException {
             if (records != null && isAtRecord) {
-                return read(records);
+                return wanted == null ? read(records) : passOrRead(records, wanted);
             }
             long micros = nextMicros;
             nextMicros = NONE; // Stays so if the table or its index cannot be read.
@@ -89,6 +102,18 @@ final class TableDeadlines implements DeadlineSource {
                 if (isFirst) {
                     noteGap(from.deadlineMicros() + Math.min(1, from.indexKey().length));
                 }
+            }
+            return List.of();
+        }
+
+        private List<IndexedKey> passOrRead(Records at, List<KeyStretch> stretches) throws IOException {
+            isAtRecord = false; // Stays so at the end of the leaf, or if it cannot be read.
+            if (at.mayHaveKeysOf(stretches)) {
+                return read(at);
+            }
+            while (!isAtRecord && at.nextInLeaf()) {
+                nextMicros = at.deadlineMicros();
+                isAtRecord = at.mayHaveKeysOf(stretches);
             }
             return List.of();
         }
@@ -174,6 +199,9 @@ final class TableDeadlines implements DeadlineSource {
         /** The record that was asked for last. */
         private byte[] target = {};
 
+        /** The offsets of the first and last data block of each wanted range; null until they are needed. */
+        private long @Nullable [] wantedBlocks;
+
         Records(OpenTable table) {
             this.table = table;
             this.tree = table.deadlineTree();
@@ -189,13 +217,33 @@ final class TableDeadlines implements DeadlineSource {
 
         /** Finds the leaf with the first record that may have a key from a place on. Returns false if there is none. */
         boolean findLeaf(IndexedKey from) throws IOException {
-            BlockHandle block = from.indexKey().length == 0 ? new BlockHandle(0, 0) : find(table, from.indexKey());
-            target = DeadlineRecords.key(from.deadlineMicros(), block == null ? file.sizeBytes() : block.offset(), 0);
+            long block = from.indexKey().length == 0 ? 0 : blockOffset(from.indexKey());
+            target = DeadlineRecords.key(from.deadlineMicros(), block, 0);
             BlockHandle found = find(tree, target);
             if (found != null) {
                 path.lead(target, target.length, found.offset());
             }
             return found != null;
+        }
+
+        /** Returns the offset of the data block with the first key from one on, or else the size of the file. */
+        private long blockOffset(byte[] indexKey) throws IOException {
+            BlockHandle block = find(table, indexKey);
+            return block == null ? file.sizeBytes() : block.offset();
+        }
+
+        /** Returns whether the data block of the record overlaps some ranges, which are the same in each call. */
+        boolean mayHaveKeysOf(List<KeyStretch> wanted) throws IOException {
+            if (wantedBlocks == null) {
+                long[] bounds = new long[2 * wanted.size()];
+                for (int i = 0; i < wanted.size(); i++) {
+                    bounds[2 * i] = blockOffset(wanted.get(i).start());
+                    bounds[2 * i + 1] = blockOffset(wanted.get(i).end());
+                }
+                wantedBlocks = bounds;
+            }
+            int at = Arrays.binarySearch(wantedBlocks, DeadlineRecords.blockOffset(key()));
+            return at >= 0 || (-at - 1) % 2 == 1;
         }
 
         boolean findNextLeaf() throws IOException {
