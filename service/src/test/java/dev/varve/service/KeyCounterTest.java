@@ -280,17 +280,35 @@ class KeyCounterTest {
 
     @Test
     @Tag("proof")
-    void keysThatAreRenewedDuringACountAreCountedOnceAndDoNotProlongIt() {
+    void keysThatAreRenewedDuringACountAreCountedOnce() {
         change(0, 120_000, i -> i < 1000 ? Action.PUT_LATE : Action.PUT);
         putForeignDeadlines(20_000);
         KeyCount count = null;
-        for (steps = 1; count == null; steps++) {
-            assertThat(steps).isLessThan(2000);
+        for (steps = 0; count == null; steps++) {
             simulated.clock().advance(Duration.ofSeconds(1));
-            change(0, 1000, _ -> Action.PUT_LATE);
+            change(steps % 10 * 100, steps % 10 * 100 + 100, _ -> Action.PUT_LATE);
             count = tally.step();
         }
         assertThat(count.expires()).isEqualTo(1000);
+    }
+
+    @Test
+    @Tag("proof")
+    void aCountEndsAndIsCloseAlthoughAnotherRangeGetsDeadlinesFasterThanItReadsThem() {
+        change(0, 120_000, i -> i < 20_000 ? Action.PUT_LATE : Action.PUT);
+        String prefix = new String(key(GAP_START), US_ASCII);
+        KeyCount count = null;
+        for (steps = 0; count == null; steps++) {
+            assertThat(steps).isLessThan(3000);
+            simulated.clock().advance(Duration.ofMillis(1));
+            Write write = new Write();
+            for (int i = 0; i < 520; i++) {
+                write.put((prefix + steps + "/" + i).getBytes(US_ASCII), new byte[1], SOON);
+            }
+            submit(write);
+            count = tally.step();
+        }
+        assertThat(count.expires()).isCloseTo(truth().expires(), withinPercentage(5));
     }
 
     @Test

@@ -13,7 +13,9 @@ import dev.varve.storage.engine.DeadlineIndex;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.FileKind;
+import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.TableFooter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -195,6 +197,12 @@ class DeadlineIndexTest {
                         .isLessThan(3000);
             }
             assertThat(assertReadWithin(store, 1, 30_000, 40_000)).isZero();
+            DeadlineIndex.Page skipped = store.state()
+                    .deadlineIndex()
+                    .readWithin(List.of(new DeadlineIndex.Range(key(30_000), null)), DeadlineRow.of(0), 1);
+            assertThat(skipped.next())
+                    .as("a page ends after it has skipped many keys")
+                    .isNotNull();
             assertThat(read(store, 0, Long.MAX_VALUE, 1000)).isEqualTo(expected(0, Long.MAX_VALUE));
             assertThat(count(store)).isCloseTo(30_000, withinPercentage(0.01));
 
@@ -261,6 +269,36 @@ class DeadlineIndexTest {
         });
     }
 
+    private Path table() {
+        return machine.files().disk().paths().stream()
+                .filter(file -> file.toString().endsWith("." + FileKind.TABLE.suffix()))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    @Test
+    void aDamagedIndexBlockAtTheBoundOfARangeHidesNoKey() throws IOException {
+        try (Store store =
+                open(StoreOptions.defaults().withSegmentBytes(8 << 20).withInlineValueBytes(100))) {
+            for (int i = 0; i < 20_000; i++) {
+                put(store, i, BEGIN + i, 100, Durability.ACCEPTED);
+            }
+            store.flush();
+        }
+        SimulatedDisk disk = machine.files().disk().copy();
+        byte[] bytes = disk.bytes(table());
+        TableFooter footer = TableFooter.decode(
+                ByteBuffer.wrap(bytes).slice(bytes.length - TableFooter.BYTES, TableFooter.BYTES),
+                FileName.parse(table().getFileName().toString()).orElseThrow(),
+                bytes.length);
+        assertThat(footer.indexLevels()).isEqualTo(2);
+        disk.flipBit(table(), 8 * (footer.root().offset() - 10)); // The index block of the last keys.
+        machine = machine.with(new SimulatedFileSystem(disk));
+        try (Store store = open()) {
+            assertReadWithin(store, 30_000, 10, 20, 19_990, 19_999);
+        }
+    }
+
     @Test
     void damageAnywhereInATableIsNamedAndHidesOnlyTheKeysOfItsBlock() throws IOException {
         try (Store store = open()) {
@@ -269,10 +307,7 @@ class DeadlineIndexTest {
             }
             store.flush();
         }
-        Path table = machine.files().disk().paths().stream()
-                .filter(file -> file.toString().endsWith("." + FileKind.TABLE.suffix()))
-                .findFirst()
-                .orElseThrow();
+        Path table = table();
         try (Store store = open()) {
             put(store, 1, BEGIN + 501);
         }

@@ -40,8 +40,8 @@ final class DeadlineCount implements KeySample.Visitor {
     /** An index with more entries is only sampled. */
     private static final long READ_ENTRIES_MAX = 5_000_000;
 
-    /** Writers may add entries as fast as they are read. So the reading ends after twice the index, and so many. */
-    private static final long ADDED_ENTRIES = 100_000;
+    /** Writers may add entries as fast as they are read. Beyond this many of them, the sample counts the rest. */
+    private static final long ADDED_ENTRIES_MAX = 1_000_000;
 
     /** An entry that is read costs as much as so many rows, since its key is in another block. */
     private static final int ENTRY_ROWS = 8;
@@ -56,13 +56,16 @@ final class DeadlineCount implements KeySample.Visitor {
     private final long nowMicros;
     private final Drift drift;
 
+    /** The sample of the index, until it is counted. */
+    private List<Hit> hits = List.of();
+
     /** Null when the rows are counted. */
     private @Nullable KeySample sample;
 
     /** The row at which the reading of the index goes on; null unless it is being read. */
     private byte @Nullable [] nextEntry;
 
-    /** The size of the index when its reading began, or 0. */
+    /** The size of the index when its reading began; 0 if it was only sampled. */
     private long entriesToRead;
 
     private long entriesRead;
@@ -99,7 +102,7 @@ final class DeadlineCount implements KeySample.Visitor {
     }
 
     private void sampleIndex() {
-        List<Hit> hits = new ArrayList<>();
+        hits = new ArrayList<>();
         long entries = store.state().deadlineIndex().sample(INDEXED_SAMPLE_KEYS, (key, deadline, weight) -> {
             if (deadline > nowMicros && Tally.contains(ranges, key)) {
                 hits.add(new Hit(deadline, weight));
@@ -108,14 +111,22 @@ final class DeadlineCount implements KeySample.Visitor {
         if (hits.size() < HITS_MIN && entries > INDEXED_SAMPLE_KEYS && entries <= READ_ENTRIES_MAX) {
             nextEntry = DeadlineRow.of(nowMicros + 1);
             entriesToRead = entries;
-            hits.removeIf(hit -> hit.deadlineMicros < Long.MAX_VALUE); // The reading ends before this deadline.
+        } else {
+            countHits(0);
         }
+    }
+
+    /** Counts the deadlines from a time on by the sample. */
+    private void countHits(long fromMicros) {
         double sum = (double) keys;
         for (Hit hit : hits) {
-            sum += hit.weight;
-            drift.expiring(hit.deadlineMicros, Math.round(sum) - keys);
-            keys = Math.round(sum);
+            if (hit.deadlineMicros >= fromMicros) {
+                sum += hit.weight;
+                drift.expiring(hit.deadlineMicros, Math.round(sum) - keys);
+                keys = Math.round(sum);
+            }
         }
+        hits = List.of();
     }
 
     private void readIndex(byte[] from) {
@@ -126,9 +137,10 @@ final class DeadlineCount implements KeySample.Visitor {
         page.keys().forEach(row -> key(row, 0, 1));
         entriesRead += page.passed();
         byte[] next = page.next();
-        boolean isOutrun = entriesRead > 2 * entriesToRead + ADDED_ENTRIES;
-        if (next == null || DeadlineRow.deadlineMicros(next) == Long.MAX_VALUE || isOutrun) {
+        long nextMicros = next == null ? Long.MAX_VALUE : DeadlineRow.deadlineMicros(next);
+        if (nextMicros == Long.MAX_VALUE || entriesRead > entriesToRead + ADDED_ENTRIES_MAX) {
             closeGroup();
+            countHits(nextMicros);
             next = null;
         }
         nextEntry = next;

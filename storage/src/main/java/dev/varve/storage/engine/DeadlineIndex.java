@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DeadlineIndex {
 
-    /** A page of {@link #readWithin} ends after about so many groups for each key of its limit. */
+    /** A page of {@link #readWithin} reads about this many groups per key of its limit. */
     private static final int GROUPS_PER_KEY = 2;
 
     private final VisibleState visible;
@@ -92,11 +92,11 @@ public final class DeadlineIndex {
     }
 
     /**
-     * Reads the keys of some ranges from a row on, hidden versions included. It passes most other keys without a read of
-     * their blocks, but the page may have some. Deadlines that are the largest number are left out.
+     * Reads the keys of some ranges from a row on, hidden versions included. It skips most other keys without reading
+     * their blocks, but the page may still contain some. It ends before the deadline {@link Long#MAX_VALUE}.
      *
      * @param ranges in order, without overlaps
-     * @param limit the most keys to look at. A page that has passed many other keys ends earlier
+     * @param limit the most keys to look at. A page that has skipped many keys ends earlier, at the next deadline
      */
     public Page readWithin(List<Range> ranges, byte[] fromRow, int limit) {
         List<KeyStretch> wanted = ranges.stream().map(Range::indexKeys).toList();

@@ -19,7 +19,7 @@ public interface DeadlineSource {
     Cursor cursor(IndexedKey from);
 
     /**
-     * Returns such a cursor that leaves out keys beyond some ranges, where that spares a read.
+     * Returns a cursor from a place on that may skip keys outside some ranges.
      *
      * @param wanted in order, without overlaps
      */

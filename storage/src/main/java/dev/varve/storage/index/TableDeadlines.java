@@ -226,24 +226,32 @@ final class TableDeadlines implements DeadlineSource {
             return found != null;
         }
 
-        /** Returns the offset of the data block with the first key from one on, or else the size of the file. */
+        /** Returns the offset of the data block with the first key at or after a key, or else the file's size. */
         private long blockOffset(byte[] indexKey) throws IOException {
             BlockHandle block = find(table, indexKey);
             return block == null ? file.sizeBytes() : block.offset();
         }
 
-        /** Returns whether the data block of the record overlaps some ranges, which are the same in each call. */
+        /** Returns whether the data block of the record overlaps the ranges. Each call must pass the same ones. */
         boolean mayHaveKeysOf(List<KeyStretch> wanted) throws IOException {
             if (wantedBlocks == null) {
-                long[] bounds = new long[2 * wanted.size()];
+                wantedBlocks = blockOffsets(wanted);
+            }
+            int at = Arrays.binarySearch(wantedBlocks, DeadlineRecords.blockOffset(key()));
+            return at >= 0 || (-at - 1) % 2 == 1;
+        }
+
+        private long[] blockOffsets(List<KeyStretch> wanted) {
+            long[] bounds = new long[2 * wanted.size()];
+            try {
                 for (int i = 0; i < wanted.size(); i++) {
                     bounds[2 * i] = blockOffset(wanted.get(i).start());
                     bounds[2 * i + 1] = blockOffset(wanted.get(i).end());
                 }
-                wantedBlocks = bounds;
+                return bounds;
+            } catch (IOException e) { // Records need no index block. Lookups of its keys report the damage.
+                return new long[] {0, file.sizeBytes()};
             }
-            int at = Arrays.binarySearch(wantedBlocks, DeadlineRecords.blockOffset(key()));
-            return at >= 0 || (-at - 1) % 2 == 1;
         }
 
         boolean findNextLeaf() throws IOException {
