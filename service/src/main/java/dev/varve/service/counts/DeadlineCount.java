@@ -38,7 +38,7 @@ final class DeadlineCount implements KeySample.Visitor {
     private static final int HITS_MIN = 2048;
 
     /** An index with more entries is only sampled. */
-    private static final long READ_ENTRIES_MAX = 5_000_000;
+    private static final long READ_ENTRIES_MAX = 10_000_000;
 
     /** Writers may add entries as fast as they are read. Beyond this many of them, the sample counts the rest. */
     private static final long ADDED_ENTRIES_MAX = 1_000_000;
