@@ -102,7 +102,9 @@ final class MemtableDeadlines implements DeadlineSource {
         List<Integer> added = IntStream.range(seen, entries)
                 .map(number -> Nodes.address(nodes.arrival(number)))
                 .filter(nodes::isIndexed)
-                .boxed()
+                .mapToLong(node -> (long) roughRank(node) << Integer.SIZE | node)
+                .sorted()
+                .mapToObj(ranked -> (int) ranked)
                 .sorted(this::compare)
                 .toList();
         if (size + added.size() > sorted.length) {
@@ -118,6 +120,14 @@ final class MemtableDeadlines implements DeadlineSource {
         }
         size += added.size();
         seen = entries;
+    }
+
+    /**
+     * Returns a number that grows with the deadline. Sorting by it first spares most comparisons of nodes, which miss
+     * the processor's cache while keys wait for their expiry.
+     */
+    private int roughRank(int node) {
+        return Float.floatToIntBits((float) (nodes.deadlineMicros(node) - earliestMicros));
     }
 
     private int compare(int node, int other) {
