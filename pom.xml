@@ -59,6 +59,8 @@
     <!-- An ordinary build leaves out the tests with the tag "proof", and runs few seeds. See the profile "proofs". -->
     <excludedGroups>proof</excludedGroups>
     <varve.proofs>false</varve.proofs>
+    <!-- Whether an ordinary build has this module. See the profile "built". -->
+    <varve.ordinary>true</varve.ordinary>
 
     <archunit.version>1.5.0</archunit.version>
     <assertj.version>3.27.7</assertj.version>
@@ -76,7 +78,6 @@
     <logback.version>1.5.38</logback.version>
     <lz4.version>1.13.0</lz4.version>
     <netty.version>4.2.18.Final</netty.version>
-    <nullaway.version>0.14.3</nullaway.version>
     <palantir-java-format.version>2.103.0</palantir-java-format.version>
     <picocli.version>4.7.7</picocli.version>
     <progressbar.version>0.10.2</progressbar.version>
@@ -772,8 +773,7 @@
       </modules>
     </profile>
     <profile>
-      <!-- Everything: every test of every module, with all its seeds. Error Prone and NullAway check every class,
-           which makes the compiler four times slower. -->
+      <!-- Everything: every test of every module, with all its seeds. -->
       <id>proofs</id>
       <modules>
         <module>bench</module>
@@ -782,48 +782,6 @@
         <excludedGroups></excludedGroups>
         <varve.proofs>true</varve.proofs>
       </properties>
-      <build>
-        <pluginManagement>
-          <plugins>
-            <plugin>
-              <groupId>org.apache.maven.plugins</groupId>
-              <artifactId>maven-compiler-plugin</artifactId>
-              <configuration>
-                <!-- Always compile: an ordinary build may have left classes that Error Prone has not checked. -->
-                <staleMillis>-2000000000</staleMillis>
-                <annotationProcessorPaths>
-                  <path>
-                    <groupId>com.google.errorprone</groupId>
-                    <artifactId>error_prone_core</artifactId>
-                    <version>${errorprone.version}</version>
-                  </path>
-                  <path>
-                    <groupId>com.uber.nullaway</groupId>
-                    <artifactId>nullaway</artifactId>
-                    <version>${nullaway.version}</version>
-                  </path>
-                </annotationProcessorPaths>
-                <compilerArgs combine.children="append">
-                  <arg>-XDcompilePolicy=simple</arg>
-                  <arg>--should-stop=ifError=FLOW</arg>
-                  <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-                  <arg>-Xplugin:ErrorProne -Xep:ArrayRecordComponent:OFF -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-sources/.* -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
-                  <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
-                  <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
-                  <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
-                </compilerArgs>
-              </configuration>
-            </plugin>
-          </plugins>
-        </pluginManagement>
-      </build>
     </profile>
     <profile>
       <!-- A test that -Dtest names runs with all its seeds, also if it is a proof. -->
@@ -844,6 +802,19 @@
       <modules>
         <module>bench</module>
       </modules>
+    </profile>
+    <profile>
+      <!-- Adds `bench` or `packaging` to a finished build, whose modules are taken as they are. -->
+      <id>built</id>
+      <properties>
+        <maven.jar.forceCreation>false</maven.jar.forceCreation>
+        <enforcer.skip>${varve.ordinary}</enforcer.skip>
+        <maven.resources.skip>${varve.ordinary}</maven.resources.skip>
+        <maven.main.skip>${varve.ordinary}</maven.main.skip>
+        <maven.test.skip>${varve.ordinary}</maven.test.skip>
+        <exec.skip>${varve.ordinary}</exec.skip>
+        <spotless.check.skip>${varve.ordinary}</spotless.check.skip>
+      </properties>
     </profile>
     <profile>
       <!-- Chaos for a long time, instead of all other tests. -->

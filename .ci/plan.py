@@ -1,81 +1,19 @@
-"""Reads .ci/suites, and decides which suites a run has."""
+"""Decides which suites a run has, and which of them share a start of Maven."""
 
 import collections
-import configparser
-import dataclasses
-import fnmatch
 import hashlib
-import pathlib
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
+from records import Records
+from suites import Suite, Suites
 
-# The time for chosen suites, beyond that for the suites of every run.
-CHOSEN_MINUTES = 5
+# The time of an ordinary run.
+RUN_MINUTES = 20
 
-
-@dataclasses.dataclass(eq=False)
-class Suite:
-    """A section of .ci/suites, which explains the fields. `tests` has the module of each test class that it runs."""
-
-    name: str
-    minutes: float
-    when: str = "chosen"
-    paths: str = ""
-    needs: str = ""
-    lane: str = ""
-    debian: str = ""
-    conda: str = ""
-    proofs: str = ""
-    quick: str = ""
-    sizes: str = ""
-    options: str = ""
-    maven: str = ""
-    command: str = ""
-    tests: dict = dataclasses.field(default_factory=dict)
-
-    def needed(self):
-        return self.needs.split() + (["build"] if self.proofs or self.quick else [])
-
-    def concerns(self, file):
-        own = [f"*/dev/varve/{name.partition('#')[0].replace('.', '/')}.java" for name in self.tests]
-        return any(fnmatch.fnmatchcase(file, path) or file.startswith(path + "/") for path in self.paths.split() + own)
+# The most time that suites with one start of Maven take. An interruption loses all of them.
+BATCH_MINUTES = 6
 
 
-def test_classes():
-    """Returns the module of each test class, by its name without `dev.varve.`."""
-    classes = {}
-    for sources in sorted(ROOT.glob("*/src/test/java/dev/varve")):
-        for file in sorted([*sources.rglob("*Test.java"), *sources.rglob("*FuzzTargets.java")]):
-            classes[".".join(file.relative_to(sources).with_suffix("").parts)] = sources.relative_to(ROOT).parts[0]
-    return classes
-
-
-def parse(text, classes):
-    """Returns the suites by name, in their order."""
-    parser = configparser.ConfigParser(interpolation=None)
-    parser.read_string(text)
-    suites = {}
-    for name in parser.sections():
-        fields = {key: value.replace("\n", " ") for key, value in parser[name].items()}
-        suites[name] = Suite(name, float(fields.pop("minutes")), **fields)
-    free = set(classes) - {name for suite in suites.values() for name in suite.proofs.split()}
-    for suite in suites.values():
-        names = [name for pattern in suite.quick.split() for name in fnmatch.filter(classes, pattern)]
-        for pattern in suite.proofs.split():
-            names += sorted(fnmatch.filter(free, pattern)) if "*" in pattern else [pattern]
-            free -= set(names)
-        for name in names:
-            if not (module := classes.get(name.partition("#")[0])):
-                raise ValueError(f"the suite {suite.name} names {name}, but there is no such test class")
-            suite.tests[name] = module
-    return suites
-
-
-def read():
-    return parse((ROOT / ".ci/suites").read_text(), test_classes())
-
-
-def with_needs(suites, wanted):
+def with_needs(suites: Suites, wanted: list[Suite]) -> list[Suite]:
     """Returns these suites and those that they need, in the order of the file."""
     names = {suite.name for suite in wanted}
     for suite in reversed(suites.values()):
@@ -84,32 +22,57 @@ def with_needs(suites, wanted):
     return [suite for suite in suites.values() if suite.name in names]
 
 
-def minutes(plan):
+def expected(suite: Suite, plan: list[Suite]) -> float:
+    """Returns the minutes of a suite. A build takes none if its result exists, or if another suite makes it."""
+    is_made = suite.has_result() or any(suite.name in other.contains.split() for other in plan)
+    return 0 if suite.when == "needed" and is_made else suite.minutes
+
+
+def minutes(plan: list[Suite]) -> float:
     """Returns how long the suites take. The lanes run at the same time, after the other suites."""
-    lanes = collections.Counter()
+    lanes: dict[str, float] = collections.defaultdict(float)
     for suite in plan:
-        lanes[suite.lane] += suite.minutes
+        lanes[suite.lane] += expected(suite, plan)
     return lanes.pop("", 0) + max(lanes.values(), default=0)
 
 
-def choose(suites, commit, changed_files, chosen_minutes=CHOSEN_MINUTES):
-    """Returns the suites of an ordinary run. `changed_files` is None if any file may have changed."""
-    def changed(suite):
-        return changed_files is None or any(map(suite.concerns, changed_files))
-
-    def rank(suite):
-        return not changed(suite), hashlib.sha256(f"{commit} {suite.name}".encode()).digest()
-
-    plan = with_needs(suites, [suite for suite in suites.values() if suite.when == "always"])
-    limit = minutes(plan) + chosen_minutes
-    for suite in sorted(suites.values(), key=rank):
-        if suite.when == "chosen" or (suite.when == "changed" and changed(suite)):
-            longer = with_needs(suites, [*plan, suite])
-            if minutes(longer) <= limit:
-                plan = longer
+def fill(suites: Suites, plan: list[Suite], candidates: list[Suite], limit: float) -> list[Suite]:
+    """Returns the plan with each of the candidates, in their order, that keeps it within so many minutes."""
+    for suite in candidates:
+        longer = with_needs(suites, [*plan, suite])
+        if minutes(longer) <= limit:
+            plan = longer
     return plan
 
 
-def sample(commit):
-    """Returns the number by which the tests shift their seeds and offsets. See the class Seeds."""
-    return int(commit, 16)
+def ordinary(suites: Suites, records: Records, commit: str, limit: float = RUN_MINUTES) -> list[Suite]:
+    """Returns the suites of every run, and as many others as fit."""
+    def due(when: str) -> list[Suite]:
+        return [suite for suite in suites.values()
+                if suite.when == when and not (suite.only_paths and records.is_current(suite))]
+
+    def rank(suite: Suite) -> tuple[bool, bool, bytes]:
+        return (not records.paths_changed(suite), records.is_current(suite),
+                hashlib.sha256(f"{commit} {suite.name}".encode()).digest())
+
+    return fill(suites, with_needs(suites, due("always")), sorted(due("chosen"), key=rank), limit)
+
+
+def release_check(suites: Suites, records: Records) -> list[Suite]:
+    """Returns the suites that have not passed on the present sources, apart from those that another one contains."""
+    contained = {name for suite in suites.values() for name in suite.contains.split()}
+    return with_needs(suites, [suite for suite in suites.values() if suite.when != "needed"
+                               and suite.name not in contained and not records.is_current(suite)])
+
+
+def batch(first: Suite, later: list[Suite], limit: float) -> list[Suite]:
+    """Returns the first suite, and the later ones that can share its start of Maven within so many minutes."""
+    def options(suite: Suite) -> tuple[object, ...]:
+        return bool(suite.proofs), bool(suite.quick), suite.sizes, suite.options, suite.conda, suite.needs
+
+    together = [first]
+    for suite in later if first.tests else []:
+        if (options(suite) == options(first) and not any(suite.classes() & other.classes() for other in together)
+                and sum(other.minutes for other in together) + suite.minutes <= min(limit, BATCH_MINUTES)):
+            together.append(suite)
+    return together

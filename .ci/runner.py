@@ -1,274 +1,150 @@
-"""Checks this commit: runs the suites of every run, and then as many others as fit into a few minutes. Suites whose
-paths have changed since the commit in .ci/verified come first. The commit's hash orders the suites, and gives the
-tests their seeds. .ci/suites describes the suites. Installing their packages needs root."""
+"""Checks this commit: runs the suites of every run, and as many others as fit into 20 minutes. .ci/suites describes the
+suites. A suite that passes on committed sources writes its line of .ci/verified; commit that file. Installing the
+packages of the suites needs root.
+
+The exit code is 0 if all suites have passed, 1 if one has failed, and 3 if some are left for another run."""
 
 import argparse
-import concurrent.futures
+import fcntl
 import hashlib
+import math
 import os
 import pathlib
 import re
 import shlex
-import shutil
 import signal
 import subprocess
 import sys
 import tempfile
-import time
+import textwrap
 
+import git
 import plan
+import records
+import suites
+import tools
+from runs import FAILED, NOT_RUN, PASSED, Run, say
+from suites import Suite, Suites
 
-VERIFIED = plan.ROOT / ".ci/verified"
-BUILT = plan.ROOT / "target/ci/built"
 HASH_DIGITS = 7
-STARTED = time.monotonic()
-
-PASSED, FAILED, NOT_RUN = "passed", "FAILED", "not run"
+INCOMPLETE = 3
 
 
-def say(text):
-    seconds = int(time.monotonic() - STARTED)
-    print(f"ci: {seconds // 60}:{seconds % 60:02}  {text}", flush=True)
+def product_hash() -> str:
+    """Returns the hash of the last commit that changed the program.
+
+    Some suites divide their cases by the hash. So all parts of a release check need the same one, also after commits
+    of documents or records."""
+    sources = [f"{module}/src/main" for module in suites.with_dependencies("cli") - {"testkit"}]
+    return git.ask("log", "-1", "--format=%H", "--", *sources)[:HASH_DIGITS]
 
 
-def output(*command):
-    """Returns what a command prints. Raises CalledProcessError if it fails."""
-    return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
-
-
-def git_files(command, *arguments):
-    return [file for file in output("git", command, "-z", *arguments).split("\0") if file]
-
-
-def changed_files():
-    """Returns the files that differ from the verified commit, or None if this clone lacks the commit."""
-    try:
-        return (git_files("diff", "--name-only", "--no-renames", VERIFIED.read_text().strip(), "--")
-                + git_files("ls-files", "--others", "--exclude-standard"))
-    except subprocess.CalledProcessError:
-        say("the commit in .ci/verified is unknown here, so all paths count as changed")
-        return None
-
-
-def source_state():
+def source_state() -> str:
     """Returns a checksum of the names and times of the files from which Maven builds."""
-    files = git_files("ls-files", "--cached", "--others", "--exclude-standard", "--", ":!.ci", ":!*.md")
-    times = [(file, os.stat(file).st_mtime_ns) for file in sorted(files) if os.path.exists(file)]
-    return hashlib.sha256(repr(times).encode()).hexdigest()
+    files = git.all_files("*pom.xml", "*/src/*", ".mvn", "packaging", "LICENSE", "NOTICE")
+    times = [(file, os.stat(file).st_mtime_ns) for file in files if os.path.exists(file)]
+    return hashlib.sha256(repr(times).encode()).hexdigest()[:16]
 
 
-def is_installed(package):
-    status = subprocess.run(["dpkg-query", "--show", "--showformat=${db:Status-Status}", package], capture_output=True)
-    return status.stdout.startswith(b"installed")
-
-
-def install_from_debian(suites):
-    missing = set()
-    for line in {suite.debian for suite in suites}:
-        for word in output("bash", "-ec", f"words=({line}); echo ${{words[*]}}").split():
-            command, _, package = word.rpartition("=")
-            if not (shutil.which(command) if command else is_installed(package)):
-                missing.add(package)
-    if missing:
-        say(f"installing {' '.join(sorted(missing))}")
-        subprocess.run(["apt-get", "update", "-qq"], check=True)
-        subprocess.run(["apt-get", "install", "-y", "-qq", "--no-install-recommends", *sorted(missing)], check=True,
-                       env=os.environ | {"DEBIAN_FRONTEND": "noninteractive"})
-
-
-class Conda:
-    """Installs programs from conda-forge in the background, while Maven builds."""
-
-    def __init__(self, suites, scratch):
-        self.packages = sorted({package for suite in suites for package in suite.conda.split()})
-        self.prefix, self.log, self.process = scratch / "conda", scratch / "conda.log", None
-        if not self.packages:
-            return
-        if not shutil.which("micromamba"):
-            sys.exit(f"ci: micromamba is not on the PATH. Install it: it fetches {' '.join(self.packages)} from"
-                     " conda-forge. 'mvn verify' needs none of them.")
-        with self.log.open("w") as log:
-            self.process = subprocess.Popen(
-                ["nice", "micromamba", "create", "--yes", "--quiet", "--prefix", self.prefix, "--override-channels",
-                 "--channel", "conda-forge", *self.packages], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
-    def wait(self):
-        """Returns whether the programs are installed."""
-        return not self.process or self.process.wait() == 0
-
-    def stop(self):
-        if self.process:
-            self.process.terminate()
-            self.process.wait()
-
-
-def test_counts(report):
-    """Returns the counts of a report of Maven's. Only its start is read: the output of a test may be invalid XML."""
-    start = re.search(r"<testsuite [^>]*", report.read_text(errors="replace"))[0]
-    return {name: int(count) for name, count in re.findall(r' (\w+)="(\d+)"', start)}
-
-
-def tests_passed(since):
-    """Returns whether Maven has run a test since that time, and none has failed."""
-    reports = {report: test_counts(report) for report in plan.ROOT.glob("*/target/surefire-reports/TEST-*.xml")
-               if report.stat().st_mtime >= since}
-    if failed := [report.stem for report, counts in reports.items() if counts["failures"] + counts["errors"]]:
-        say(f"tests have failed: {' '.join(failed)}")
-        return False
-    if not any(counts["tests"] > counts["skipped"] for counts in reports.values()):
-        say("Maven has run no test")
-        return False
-    return True
-
-
-def test_command(suite):
-    """Returns the command that runs Java tests on the existing build. The first goal only finds the jars."""
-    return ["mvn", "org.apache.maven.plugins:maven-jar-plugin:jar", "-Dmaven.jar.forceCreation=false",
-            "org.apache.maven.plugins:maven-surefire-plugin:test", "-Dsurefire.failIfNoSpecifiedTests=false",
-            "-T1", "-Pproofs", "-pl", ",".join(sorted(set(suite.tests.values()))), "-am",
-            "-Dgroups=proof" if suite.proofs else "-DexcludedGroups=proof",
-            "-Dtest=" + ",".join(f"dev.varve.{name}" for name in suite.tests)]
-
-
-class Run:
-    """Runs the suites of a plan, and keeps their verdicts and times."""
-
-    def __init__(self, suites, commit, keep_going, conda):
-        self.suites, self.commit, self.keep_going, self.conda = suites, commit, keep_going, conda
-        self.verdicts = {suite.name: NOT_RUN for suite in suites}
-        self.minutes = {}
-        self.sources = source_state()
-
-    def run_all(self):
-        lanes = {}
-        for suite in self.suites:
-            lanes.setdefault(suite.lane, []).append(suite)
-        self.run_lane(lanes.pop("", []))
-        with concurrent.futures.ThreadPoolExecutor(max(1, len(lanes))) as threads:
-            list(threads.map(self.run_lane, lanes.values()))
-
-    def run_lane(self, suites):
-        for suite in suites:
-            if FAILED in self.verdicts.values() and not self.keep_going:
-                return
-            if all(self.verdicts[name] == PASSED for name in suite.needed()):
-                if suite.needed():
-                    self.conda.wait()  # Unpacking would starve the clusters of the suite.
-                say(f"{suite.name} starts")
-                start = time.monotonic()
-                self.verdicts[suite.name] = PASSED if self.passes(suite) else FAILED
-                self.minutes[suite.name] = (time.monotonic() - start) / 60
-                say(f"{suite.name}: {self.verdicts[suite.name]}")
-
-    def passes(self, suite):
-        if suite.command:
-            return self.run_script(suite)
-        if not suite.maven:
-            return self.run_maven(suite, test_command(suite))
-        if suite.when == "needed" and BUILT.exists() and BUILT.read_text() == self.sources:
-            return True
-        BUILT.parent.mkdir(parents=True, exist_ok=True)
-        BUILT.unlink(missing_ok=True)
-        return self.run_maven(suite, shlex.split(os.path.expandvars(suite.maven)))
-
-    def run_script(self, suite):
-        environment = dict(os.environ)
-        if suite.conda:
-            if not self.conda.wait():
-                say(f"micromamba could not install {' '.join(self.conda.packages)}:\n{self.conda.log.read_text()}")
-                return False
-            # These versions come first, even if the machine has others.
-            environment["PATH"] = f"{self.conda.prefix}/bin:{environment['PATH']}"
-        return subprocess.run(["bash", "-euo", "pipefail", "-c", suite.command], env=environment).returncode == 0
-
-    def run_maven(self, suite, command):
-        command += ["-B", "-ntp", f"-Dvarve.sample={plan.sample(self.commit)}",
-                    *shlex.split(suite.sizes), *shlex.split(suite.options)]
-        if self.keep_going:
-            command.append("-Dmaven.test.failure.ignore=true")  # Later modules run, too. The reports give the verdict.
-        say(re.sub(r"(-Dtest=[^, ]*),\S*", r"\1,...", " ".join(command)))
-        start = time.time()
-        if subprocess.run(command).returncode != 0:
-            return False
-        if suite.maven:
-            BUILT.write_text(self.sources)
-        return tests_passed(start)
-
-    def count(self, verdict):
-        return list(self.verdicts.values()).count(verdict)
-
-    def print_table(self):
-        print(f"\n{'suite':<24}{'verdict':<9}{'minutes':>8}{'expected':>10}")
-        for suite in self.suites:
-            measured = f"{self.minutes[suite.name]:.1f}" if suite.name in self.minutes else ""
-            print(f"{suite.name:<24}{self.verdicts[suite.name]:<9}{measured:>8}{suite.minutes:>10.1f}")
-        print(f"{'the whole run':<33}{(time.monotonic() - STARTED) / 60:>8.1f}{plan.minutes(self.suites):>10.1f}\n")
-        if failed := [name for name, verdict in self.verdicts.items() if verdict == FAILED]:
-            say(f"repeat the failed suites with: .ci/run --hash {self.commit} {' '.join(failed)}")
-
-
-def arguments(suites):
-    parser = argparse.ArgumentParser(prog=".ci/run", description=__doc__)
-    parser.add_argument("names", nargs="*", metavar="SUITE", help=f"run only these, of: {', '.join(suites)}")
-    parser.add_argument("--all", action="store_true", help="run every suite; if all pass, update .ci/verified")
+def arguments(known: Suites) -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog=".ci/run", description=__doc__, epilog=textwrap.fill(
+        f"suites: {', '.join(known)}", 120, break_on_hyphens=False), formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("names", nargs="*", metavar="SUITE", help="run only these")
+    parser.add_argument("--all", action="store_true", help="run each suite that has not passed on the present sources")
+    parser.add_argument("--minutes", type=float, default=math.inf, metavar="N",
+                        help="start no suite that is expected to end after N minutes")
     parser.add_argument("--plan", action="store_true", help="only print what would run")
-    parser.add_argument("--hash", help="take the seeds and the order from this hash. Default: that of HEAD")
+    parser.add_argument("--hash", help="take the seeds and the order from this hash, and record no pass.\n"
+                                       "Default: the hash of the last commit that changed the program")
     options = parser.parse_args()
-    if unknown := [name for name in options.names if name not in suites]:
-        parser.error(f"there is no suite {unknown[0]}. The suites are {', '.join(suites)}")
+    if unknown := [name for name in options.names if name not in known]:
+        parser.error(f"there is no suite {unknown[0]}. The suites are {', '.join(known)}")
     if options.names and options.all:
         parser.error("give either names or --all")
+    if not options.minutes > 0:
+        parser.error("--minutes needs a number above 0")
     if options.hash and not re.fullmatch(f"[0-9a-f]{{{HASH_DIGITS},}}", options.hash):
         parser.error(f"--hash needs at least {HASH_DIGITS} hexadecimal digits")
     return options
 
 
-def run_plan(suites, commit, keep_going):
-    install_from_debian(suites)
+def names(some: list[Suite]) -> str:
+    return " ".join(suite.name for suite in some) or "none"
+
+
+def prepare(planned: list[Suite]) -> None:
+    if missing := tools.missing_from_debian(planned):
+        say(f"installing {' '.join(missing)}")
+        tools.install_from_debian(missing)
     # The format is checked only where Maven itself runs under a JDK 25. With CI=true, a missing tool fails a test.
-    os.environ.update(JAVA_HOME=output("./varve", "--find-jdk"), CI="true")
-    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as scratch:
-        os.environ["SCRATCH"] = scratch
-        conda = Conda(suites, pathlib.Path(scratch))
-        try:
-            run = Run(suites, commit, keep_going, conda)
-            run.run_all()
-            return run
-        finally:
-            conda.stop()
+    os.environ.update(JAVA_HOME=subprocess.check_output(["./varve", "--find-jdk"], text=True).strip(), CI="true")
 
 
-def main():
-    os.chdir(plan.ROOT)
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    suites = plan.read()
-    options = arguments(suites)
-    head = output("git", "rev-parse", "HEAD")
-    commit = (options.hash or head)[:HASH_DIGITS]
+def conclude(run: Run, wanted: list[Suite], known: Suites, commit: str) -> int:
+    """Prints what has come of a run, and returns the exit code."""
+    passed, failed = run.with_verdict(PASSED), run.with_verdict(FAILED)
+    left = [suite for suite in wanted if run.verdicts.get(suite.name, NOT_RUN) == NOT_RUN and suite.when != "needed"]
+    run.print_table()
+    if failed:
+        say(f"repeat the failed suites with: .ci/run --hash {commit} {' '.join(failed)}")
+    elif left:
+        say(f"{'interrupted' if run.interrupted else 'the time is up'}. {len(left)} suites are left, for about"
+            f" {plan.minutes(plan.with_needs(known, left)):.0f} minutes: {names(left)}")
+        needs = {suite.name: math.ceil(plan.minutes(plan.with_needs(known, [suite]))) for suite in left}
+        if too_long := [f"{name} ({minutes})" for name, minutes in needs.items() if minutes >= run.limit]:
+            say(f"these suites need more --minutes: {', '.join(too_long)}")
+    if git.files("diff", "--name-only", "HEAD", "--", records.FILE):
+        say(f"{records.FILE} has new records. Commit it.")
+    print(f"suites: {len(passed)} passed, {len(failed)} failed, {len(left)} skipped")
+    return 1 if failed else INCOMPLETE if left or run.interrupted else 0
+
+
+def main() -> int:
+    os.chdir(suites.ROOT)
+    for stop in [signal.SIGTERM, signal.SIGHUP]:
+        if signal.getsignal(stop) != signal.SIG_IGN:
+            signal.signal(stop, signal.default_int_handler)
+    cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
+    os.environ.update(SOURCES=source_state(), RELEASES=str(cache / "varve/releases"))
+    known = suites.read()
+    options = arguments(known)
+    commit = (options.hash or product_hash())[:HASH_DIGITS]
+    sample = int(commit, 16)  # See the class Seeds.
+    passes = records.Records()
     if options.all:
-        chosen = list(suites.values())
+        wanted = plan.release_check(known, passes)
     elif options.names:
-        chosen = plan.with_needs(suites, [suites[name] for name in options.names])
+        wanted = plan.with_needs(known, [known[name] for name in options.names])
     else:
-        chosen = plan.choose(suites, commit, changed_files())
-    left_out = [suite.name for suite in suites.values() if suite not in chosen and suite.when != "needed"]
-    left_out_line = f"left out: {' '.join(left_out) or 'nothing'}"
+        wanted = plan.ordinary(known, passes, commit, min(options.minutes, plan.RUN_MINUTES))
+    planned = plan.fill(known, [], [suite for suite in wanted if suite.when != "needed" or suite.name in options.names],
+                        options.minutes)
 
-    say(f"suites, for about {plan.minutes(chosen):.0f} minutes: {' '.join(suite.name for suite in chosen)}")
-    say(left_out_line)
-    say(f"seeds and offsets: -Dvarve.sample={plan.sample(commit)}. Repeat a suite with: .ci/run --hash {commit} SUITE")
+    others = [suite for suite in known.values() if suite not in planned and suite.when != "needed"]
+    say(f"suites, for about {plan.minutes(planned):.0f} minutes: {names(planned)}")
+    say(f"passed before, on the present sources: {names(list(filter(passes.is_current, others)))}")
+    covered = {name for suite in planned for name in suite.contains.split()}
+    say(f"left out: {names([suite for suite in others if not passes.is_current(suite) and suite.name not in covered])}")
+    say(f"seeds and offsets: -Dvarve.sample={sample}. Repeat a suite with: .ci/run --hash {commit} SUITE")
     if options.plan:
         return 0
 
-    run = run_plan(chosen, commit, keep_going=options.all or bool(options.names))
-    run.print_table()
-    say(left_out_line)
-    passed = run.count(PASSED) == len(chosen)
-    if passed and options.all:
-        VERIFIED.write_text(head + "\n")
-        say(f".ci/verified now names {head}. Commit it.")
-    print(f"suites: {run.count(PASSED)} passed, {run.count(FAILED)} failed, {run.count(NOT_RUN)} skipped")
-    return 0 if passed else 1
+    os.makedirs("target/ci", exist_ok=True)
+    with open("target/ci/lock", "w") as lock, tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as scratch:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            sys.exit("ci: another run uses this clone. Wait for its end, or use another clone.")
+        prepare(planned)
+        os.environ["SCRATCH"] = scratch
+        conda = tools.Conda(planned, pathlib.Path(scratch))
+        try:
+            run = Run(known, planned, passes, conda, sample, keep_going=options.all or bool(options.names),
+                      records_passes=commit == product_hash(), limit=options.minutes)
+            run.run_all()
+        finally:
+            conda.stop()
+    return conclude(run, wanted, known, commit)
 
 
 if __name__ == "__main__":
@@ -276,3 +152,8 @@ if __name__ == "__main__":
         sys.exit(main())
     except subprocess.CalledProcessError as e:
         sys.exit(f"ci: this command failed: {shlex.join(e.cmd)}")
+    except BrokenPipeError:  # As with `--plan | head`.
+        os._exit(1)
+    except KeyboardInterrupt:
+        say("interrupted")
+        sys.exit(INCOMPLETE)

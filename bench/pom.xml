@@ -13,6 +13,8 @@
   <description>Benchmarks of the parts and of the whole.</description>
 
   <properties>
+    <varve.ordinary>false</varve.ordinary>
+    <maven.jar.forceCreation>true</maven.jar.forceCreation>
     <h2-mvstore.version>2.4.240</h2-mvstore.version>
     <!-- As the processes of the engines are started: LMDB's buffers are reached by reflection. -->
     <varve.test.jvm>-Xmx768m --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow --add-opens=java.base/java.nio=ALL-UNNAMED --add-opens=java.base/sun.nio.ch=ALL-UNNAMED</varve.test.jvm>

@@ -13,6 +13,10 @@
   <name>Varve: Packaging</name>
   <description>The program with its own Java runtime, for machines without a JDK. Built with -Pdist.</description>
 
+  <properties>
+    <varve.ordinary>false</varve.ordinary>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.varve</groupId>

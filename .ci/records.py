@@ -1,0 +1,79 @@
+"""Reads and writes .ci/verified, which says at which commit each suite last passed."""
+
+import hashlib
+import os
+import pathlib
+import threading
+
+import git
+from suites import Suite
+
+FILE = ".ci/verified"
+HEADING = """\
+# Each line has a suite, the commit at which it last passed, and a checksum of that commit and the suite's definition.
+# Only .ci/run writes this file. It ignores a line whose checksum does not fit, and runs that suite again.
+"""
+
+
+def checksum(suite: Suite, commit: str) -> str:
+    return hashlib.sha256(f"{commit} {suite.definition()}".encode()).hexdigest()[:8]
+
+
+def changed_since(commit: str) -> list[str] | None:
+    files = git.changed_since(commit)
+    return None if files is None else [file for file in files if not file.startswith(FILE)]
+
+
+def read() -> dict[str, list[str]]:
+    """Returns the commit and the checksum of each suite. The marks of a merge conflict are passed over."""
+    text = pathlib.Path(FILE).read_text(errors="replace") if os.path.exists(FILE) else ""
+    lines = [line.split() for line in text.lstrip("\ufeff").splitlines()]
+    return {words[0]: words[1:] for words in lines if len(words) == 3 and words[0][0].isalpha()}
+
+
+class Records:
+    """The records of the clone in the working directory, as they are at the start of a run."""
+
+    def __init__(self) -> None:
+        self.head = git.ask("rev-parse", "HEAD")
+        self.lines = read()
+        self.changes = {self.head: changed_since(self.head)}
+        self.lock = threading.Lock()
+
+    def commit(self, suite: Suite) -> str | None:
+        """Returns the commit at which the suite last passed, if the clone has it and the suite is still the same."""
+        commit, written = self.lines.get(suite.name, ["", ""])
+        if written != checksum(suite, commit):
+            return None
+        if commit not in self.changes:
+            self.changes[commit] = changed_since(commit)
+        return None if self.changes[commit] is None else commit
+
+    def paths_changed(self, suite: Suite) -> bool:
+        commit = self.commit(suite)
+        return commit is None or any(map(suite.concerns, self.changes[commit] or []))
+
+    def is_current(self, suite: Suite) -> bool:
+        """Returns whether the suite has passed on the present sources."""
+        commit = self.commit(suite)
+        return commit is not None and not any(map(suite.depends_on, self.changes[commit] or []))
+
+    def write(self, suite: Suite) -> str | None:
+        """Notes that a suite has passed. If it has run on a file that differs from the commit, returns that instead."""
+        for file in [*(self.changes[self.head] or []), *(changed_since(self.head) or [])]:
+            if suite.depends_on(file):
+                return file
+        self.replace(suite, [self.head, checksum(suite, self.head)])
+        return None
+
+    def remove(self, suite: Suite) -> None:
+        """Notes that a suite has failed: an earlier pass on the same sources no longer counts."""
+        if self.is_current(suite):
+            self.replace(suite, [])
+
+    def replace(self, suite: Suite, words: list[str]) -> None:
+        with self.lock:
+            lines = sorted((read() | {suite.name: words}).items())
+            written = pathlib.Path(FILE + ".new")
+            written.write_text(HEADING + "".join(f"{name:<32}{' '.join(rest)}\n" for name, rest in lines if rest))
+            written.replace(FILE)
