@@ -75,6 +75,12 @@ class CollectionTest {
         }
     }
 
+    /** Returns the size of the files after the replaced ones are deleted and the spare segment exists. */
+    private long quietBytes(Store store) {
+        QuietStore.await(store);
+        return fileBytes();
+    }
+
     private long fileBytes() {
         SimulatedDisk disk = machine.files().disk();
         List<Path> files = disk.paths();
@@ -92,7 +98,7 @@ class CollectionTest {
                 overwrite(store, KEYS / 3);
                 store.compact();
                 assertThat(store.stats().spaceAmplification()).isLessThan(1.5);
-                highest = Math.max(highest, fileBytes());
+                highest = Math.max(highest, quietBytes(store));
             }
             // A spare segment, the one that is written to, and what no table has yet come on top.
             assertThat(highest).isLessThan(data * 3 / 2 + 4L * OPTIONS.segmentBytes());
@@ -167,11 +173,11 @@ class CollectionTest {
             fill(store);
             overwrite(store, KEYS);
             store.compact();
-            long before = fileBytes();
+            long before = quietBytes(store);
             store.deleteRange(KeyRange.all());
             Arrays.fill(versions, 0);
             store.compact();
-            assertThat(fileBytes()).isLessThan(before / 3).isLessThan(5L * OPTIONS.segmentBytes());
+            assertThat(quietBytes(store)).isLessThan(before / 3).isLessThan(5L * OPTIONS.segmentBytes());
             assertHolds(store);
         }
     }
@@ -183,7 +189,7 @@ class CollectionTest {
             fill(store);
             overwrite(store, KEYS);
             store.compact();
-            long before = fileBytes();
+            long before = quietBytes(store);
             for (int i = 0; i < KEYS; i += 10) {
                 WriteBatch batch = new WriteBatch();
                 for (int j = i; j < i + 10; j++) {
@@ -193,7 +199,7 @@ class CollectionTest {
                 store.write(batch, Durability.ACCEPTED);
             }
             store.compact();
-            assertThat(fileBytes()).isLessThan(before / 3).isLessThan(5L * OPTIONS.segmentBytes());
+            assertThat(quietBytes(store)).isLessThan(before / 3).isLessThan(5L * OPTIONS.segmentBytes());
             assertThat(store.stats().valueSegments()).isZero();
             assertHolds(store);
         }
@@ -227,7 +233,7 @@ class CollectionTest {
             Store store = checked.store();
             fill(store);
             store.compact();
-            long before = fileBytes();
+            long before = quietBytes(store);
             try (Snapshot snapshot = store.snapshot()) {
                 change(store, change);
                 store.compact();

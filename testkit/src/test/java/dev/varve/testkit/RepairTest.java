@@ -114,7 +114,7 @@ class RepairTest {
         Fixture fixture = fixture();
         int[] counts = new int[2];
         AtomicInteger given = new AtomicInteger();
-        Seeds.forEach(RepairTest.class, "whatIsDamagedIsReplaced", FLIPS, seed -> {
+        Seeds.Body damageAndRepair = seed -> {
             RandomGenerator random = Seeds.random(seed);
             SimulatedDisk disk = fixture.disk().copy();
             SimulatedEnvironment machine = machine(disk, seed);
@@ -143,7 +143,12 @@ class RepairTest {
                 }
             }
             CheckedStore.checkLeftOvers(machine);
-        });
+        };
+        Seeds.forEach(RepairTest.class, "whatIsDamagedIsReplaced", FLIPS, damageAndRepair);
+        // A few seeds may all damage parts whose repair needs no replica. Then the next seeds follow.
+        for (int more = 0; more < 100 && (counts[1] == 0 || given.get() == 0); more++) {
+            Seeds.run(RepairTest.class, "whatIsDamagedIsReplaced", Seeds.first() + FLIPS + more, damageAndRepair);
+        }
         System.out.printf(
                 "%,d of %,d damaged, %,d files repaired with %,d entries of another replica%n",
                 counts[0], FLIPS, counts[1], given.get());
@@ -159,8 +164,9 @@ class RepairTest {
         SimulatedEnvironment machine = machine(disk, 1);
         try (Store replica = open(machine(fixture.disk().copy(), 2));
                 CheckedStore checked = CheckedStore.open(machine, Scenario.OPTIONS)) {
-            breakFooters(disk);
             Store store = checked.store();
+            QuietStore.await(store);
+            breakFooters(disk);
             assertThat(store.scrub().damages()).hasSizeGreaterThan(1);
             store.state().repairer().repair(least -> new ReplicaOfTest(replica));
             readsAll("all footers", store, fixture.model());
@@ -264,6 +270,7 @@ class RepairTest {
         SimulatedEnvironment machine = machine(disk, 1);
         try (Store replica = open(machine(fixture.disk().copy(), 2));
                 Store store = open(machine)) {
+            QuietStore.await(store);
             breakFooters(disk);
             store.scrub();
             List<Path> before = disk.paths();

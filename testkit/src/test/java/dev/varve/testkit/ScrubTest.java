@@ -90,6 +90,7 @@ class ScrubTest {
             SimulatedDisk disk = fixture.disk().copy();
             SimulatedEnvironment machine = SimulatedEnvironment.on(new SimulatedFileSystem(disk), seed);
             try (Store store = Store.open(CheckedStore.DIRECTORY, Scenario.OPTIONS, machine.environment())) {
+                QuietStore.await(store);
                 store.scrub(); // What was read when the store was opened, and before, must not hide what happens now.
                 List<Path> paths = disk.paths().stream()
                         .filter(path -> belongs(store, path))

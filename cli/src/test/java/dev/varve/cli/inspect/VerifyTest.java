@@ -20,6 +20,7 @@ import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.RowKeys;
 import dev.varve.storage.io.DiskFileSystem;
 import dev.varve.storage.io.StoreFile;
+import dev.varve.testkit.QuietStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -241,7 +242,8 @@ class VerifyTest {
         Path copy = Files.createDirectory(temporary.resolve("copy"));
         try (Store store = Store.open(data, SMALL)) {
             fill(store, 700);
-            store.compact(); // So that no file goes while it is copied.
+            store.compact();
+            QuietStore.await(store);
             assertThat(shell.run("verify", data.toString())).isEqualTo(ExitCode.FAILED);
             assertThat(shell.err()).contains("is using the store").contains("Stop it");
             try (Stream<Path> files = Files.list(data)) {
@@ -337,6 +339,7 @@ class VerifyTest {
         StoreOptions unflushed = SMALL.withMemtableBytes(8 << 20).withCheckpoint(8 << 20, 100_000);
         try (Store store = Store.open(data, unflushed)) {
             fill(store, 2000);
+            QuietStore.await(store);
             try (Stream<Path> files = Files.list(data)) {
                 for (Path file : files.toList()) {
                     Files.copy(file, copy.resolve(nameOf(file)));

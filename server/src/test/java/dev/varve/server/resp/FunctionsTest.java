@@ -8,6 +8,7 @@ import dev.varve.redis.script.FunctionDump;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
+import dev.varve.storage.Store;
 import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -191,7 +192,7 @@ class FunctionsTest extends WaitingFixture {
         try (VarveServer node = start(directory);
                 RedisSocket client = connect(node)) {
             client.call("FUNCTION", "LOAD", COUNTER + "--" + marker);
-            damage(directory, marker);
+            damage(node.store(), marker);
             client.call("FUNCTION", "LOAD", returning("a", "a", "1")); // The node reads all libraries again.
 
             assertThat(call(client, "FCALL add 1 n")).startsWith("-LOADING the libraries cannot be read");
@@ -206,16 +207,13 @@ class FunctionsTest extends WaitingFixture {
         }
     }
 
-    private static void damage(Path directory, String value) throws IOException {
-        try (Stream<Path> files = Files.walk(directory)) {
-            for (Path file : files.filter(Files::isRegularFile).toList()) {
-                int at = Files.readString(file, ISO_8859_1).indexOf(value);
-                if (at >= 0) {
-                    try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
-                        channel.write(ByteBuffer.allocate(1), at);
-                    }
-                }
-            }
+    /** Changes a value that was just written. It lists no files, since those of a running server come and go. */
+    private static void damage(Store store, String value) throws IOException {
+        Path file = store.directory()
+                .resolve(store.state().log().activeSegment().name().toString());
+        int at = Files.readString(file, ISO_8859_1).indexOf(value);
+        try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
+            channel.write(ByteBuffer.allocate(1), at);
         }
     }
 }
