@@ -189,9 +189,12 @@ class BackupRoutesTest {
         CompletableFuture<Answer> late = new CompletableFuture<>();
         // The callback runs within a commit, for which the hold waits before it seals the segment.
         server.store().submit(new WriteBatch().delete(new byte[2]), Durability.MAJORITY, (revision, failure) -> {
-            try {
-                late.complete(send("POST " + HOLDS + "?timeout=200ms"));
-            } catch (IOException e) {
+            try (RawClient client = new RawClient(server.httpAddress())) {
+                client.send(head("POST " + HOLDS + "?timeout=15s", "Content-Length: 0\r\n"));
+                HttpCluster.until("the hold waits for the commit", BackupRoutesTest::isSealing);
+                skippedNanos.addAndGet(Duration.ofSeconds(15).toNanos());
+                late.complete(client.answer());
+            } catch (IOException | AssertionError e) {
                 late.completeExceptionally(e);
             }
         });
@@ -200,6 +203,13 @@ class BackupRoutesTest {
         await(() -> log.activeSegment().id() != sealed);
         hold(""); // It is made after the other one.
         await(() -> holdsOnDisk() == 1);
+    }
+
+    private static boolean isSealing() {
+        return Thread.getAllStackTraces().values().stream()
+                .flatMap(Arrays::stream)
+                .anyMatch(frame -> frame.getClassName().equals(Log.class.getName())
+                        && frame.getMethodName().equals("seal"));
     }
 
     @Test

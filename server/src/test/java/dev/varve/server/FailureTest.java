@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 class FailureTest {
 
     private final GatedFiles files = new GatedFiles();
+    private final AtomicLong skippedNanos = new AtomicLong();
     private VarveServer server;
     private RawClient client;
 
@@ -32,10 +34,10 @@ class FailureTest {
         server = VarveServer.start(
                 ServerOptions.builder(directory)
                         .http("127.0.0.1", 0)
-                        .timeouts(Timeouts.defaults().withShutdown(Duration.ofSeconds(5)))
+                        .timeouts(Timeouts.defaults().withShutdown(Duration.ofSeconds(30)))
                         .requestMemoryBytes(16 << 20)
                         .build(),
-                files.environment());
+                files.environment(this::nanos));
         client = new RawClient(server.httpAddress());
         client.exchange(put("old", "value"));
     }
@@ -45,6 +47,16 @@ class FailureTest {
         files.openGate();
         client.close();
         server.close();
+    }
+
+    private long nanos() {
+        return System.nanoTime() + skippedNanos.get();
+    }
+
+    /** Lets a request with {@code timeout=15s} miss its deadline, as soon as it waits for the disk. */
+    private void missDeadline(GatedFiles disk) {
+        disk.awaitHeld();
+        skippedNanos.addAndGet(TimeUnit.SECONDS.toNanos(15));
     }
 
     /** As JSON short ones take a tenth of what their objects do. */
@@ -67,8 +79,9 @@ class FailureTest {
     @Test
     void aWriteThatIsOnItsWayAtItsDeadlineHasAnUnknownOutcome() throws Exception {
         files.closeGate();
-        Answer answer = client.exchange(
-                head("PUT /put?key=late&timeout=100ms", "Content-Length: 1\r\n") + "x" + head("GET /read?key=old"));
+        client.send(head("PUT /put?key=late&timeout=15s", "Content-Length: 1\r\n") + "x" + head("GET /read?key=old"));
+        missDeadline(files);
+        Answer answer = client.answer();
         assertThat(answer.status()).isEqualTo(504);
         assertThat(answer.text()).contains("\"code\":\"outcome-unknown\"");
         assertThat(client.answer().text())
@@ -91,11 +104,13 @@ class FailureTest {
                                 .nodeId("a")
                                 .cluster(founder)
                                 .build(),
-                        disk.environment());
+                        disk.environment(this::nanos));
                 RawClient operator = new RawClient(node.httpAddress())) {
             assertThat(operator.exchange(put("k", "the node leads")).status()).isEqualTo(200);
             disk.closeGate();
-            Answer answer = operator.exchange(head("POST /v1/cluster/members?id=b&timeout=100ms"));
+            operator.send(head("POST /v1/cluster/members?id=b&timeout=15s"));
+            missDeadline(disk);
+            Answer answer = operator.answer();
             disk.openGate();
             assertThat(answer.status()).isEqualTo(504);
             assertThat(answer.text()).contains("\"code\":\"outcome-unknown\"", "/v1/cluster");

@@ -4,14 +4,19 @@ import dev.varve.storage.io.DiskFileSystem;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.StoreFile;
+import dev.varve.storage.io.Ticker;
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
+import java.util.Set;
 import java.util.concurrent.Phaser;
 
 /** The real file system, whose forces of files can be held up or made to fail, and their reads held up. */
 final class GatedFiles {
+
+    /** These threads use the disk at times of their own. Their calls are neither held up nor failed. */
+    private static final Set<String> BACKGROUND = Set.of("varve-allocator", "varve-journal");
 
     private volatile boolean failing;
 
@@ -24,12 +29,13 @@ final class GatedFiles {
     private final Phaser held = new Phaser(1);
 
     Environment environment() {
+        return environment(Ticker.system());
+    }
+
+    Environment environment(Ticker ticker) {
         Environment system = Environment.system();
         return new Environment(
-                proxy(FileSystem.class, DiskFileSystem.instance()),
-                system.ticker(),
-                system.wallClock(),
-                system.random());
+                proxy(FileSystem.class, DiskFileSystem.instance()), ticker, system.wallClock(), system.random());
     }
 
     /** From now on a force waits. */
@@ -76,9 +82,11 @@ final class GatedFiles {
         if (method.getName().equals("readMapped") || method.getName().equals("readResident")) {
             return false; // Else reads would go past the gate.
         }
-        pass(method.getName());
-        if (failing && method.getName().equals("sync")) {
-            throw new IOException("Input/output error");
+        if (!BACKGROUND.contains(Thread.currentThread().getName())) {
+            pass(method.getName());
+            if (failing && method.getName().equals("sync")) {
+                throw new IOException("Input/output error");
+            }
         }
         try {
             Object result = method.invoke(target, arguments);

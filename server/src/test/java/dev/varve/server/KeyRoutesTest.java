@@ -325,10 +325,15 @@ class KeyRoutesTest extends SharedServer {
 
     @ParameterizedTest
     @CsvSource({"500ms, 500", "3m, 180000", "12h, 43200000", "36500d, 3153600000000", "365000d, 31536000000000"})
-    void aTimeToLiveIsUnderstood(String ttl, long millis) throws IOException {
-        assertThat(send("PUT /v1/key?key=unit&ttl=" + ttl, "x").status()).isEqualTo(204);
-        String left = get("unit").header("varve-expires-in");
-        assertThat(Long.parseLong(left)).isBetween(Math.max(0, millis - 20_000), millis);
+    void aTimeToLiveIsUnderstood(String ttl, long millis, @TempDir Path directory) throws IOException {
+        try (VarveServer own = new StoppedTime()
+                .start(ServerOptions.builder(directory).http("127.0.0.1", 0).build())) {
+            client.close();
+            client = new RawClient(own.httpAddress());
+            assertThat(send("PUT /v1/key?key=unit&ttl=" + ttl, "x").status()).isEqualTo(204);
+            assertThat(get("unit").header("varve-expires-in")).isEqualTo(Long.toString(millis));
+            client.close();
+        }
     }
 
     // ---- Counters ----

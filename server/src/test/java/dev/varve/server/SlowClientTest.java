@@ -19,6 +19,8 @@ import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -35,6 +37,7 @@ class SlowClientTest {
     @TempDir
     private Path directory = Path.of("");
 
+    private final ManualTime time = new ManualTime();
     private @Nullable VarveServer server;
 
     @AfterEach
@@ -46,6 +49,12 @@ class SlowClientTest {
 
     private VarveServer start(ServerOptions.Builder options) {
         VarveServer started = VarveServer.start(options.http("127.0.0.1", 0).build());
+        server = started;
+        return started;
+    }
+
+    private VarveServer startWithManualTime(ServerOptions.Builder options) {
+        VarveServer started = time.start(options.http("127.0.0.1", 0));
         server = started;
         return started;
     }
@@ -93,9 +102,10 @@ class SlowClientTest {
 
     @Test
     void anIdleConnectionIsClosed() throws IOException {
-        VarveServer running = start(options().timeouts(timeouts().withIdle(Duration.ofMillis(200))));
+        VarveServer running = startWithManualTime(options().timeouts(timeouts().withIdle(Duration.ofMillis(200))));
         try (RawClient client = new RawClient(running.httpAddress())) {
             assertThat(client.exchange(head("GET /livez")).status()).isEqualTo(200);
+            time.advance(Duration.ofMillis(201));
             assertThat(client.isClosed()).isTrue();
         }
     }
@@ -155,8 +165,8 @@ class SlowClientTest {
     }
 
     @Test
-    void aBodyIsNotLateBecauseItWaitedForMemory() throws IOException, InterruptedException {
-        VarveServer running = start(
+    void aBodyIsNotLateBecauseItWaitedForMemory() throws IOException {
+        VarveServer running = startWithManualTime(
                 options().timeouts(timeouts().withBody(Duration.ofSeconds(4))).requestMemoryBytes(16L * MIB));
         List<RawClient> silent = new ArrayList<>();
         for (int i = 0; i < 2; i++) {
@@ -165,11 +175,13 @@ class SlowClientTest {
         }
         awaitMetric(running, "varve_request_memory_bytes", 16L * MIB);
         try (RawClient patient = new RawClient(running.httpAddress())) {
-            Answer goOn = patient.exchange(
-                    head("PUT /put?key=b", "Content-Length: " + MIB + "\r\n", "Expect: 100-continue\r\n"));
-            assertThat(goOn.status()).isEqualTo(100);
-            Thread.sleep(300);
-            assertThat(patient.send(new byte[MIB]).answer().status()).isEqualTo(200);
+            // The reserve would serve a smaller body at once.
+            patient.send(head("PUT /put?key=b", "Content-Length: " + 3 * MIB + "\r\n", "Expect: 100-continue\r\n"));
+            awaitMetric(running, "varve_requests_waiting_for_memory", 1);
+            time.pass(Duration.ofSeconds(5), 1); // The silent clients lose their memory.
+            assertThat(patient.answer().status()).isEqualTo(100);
+            time.pass(Duration.ofMillis(300), 1);
+            assertThat(patient.send(new byte[3 * MIB]).answer().status()).isEqualTo(200);
         }
         for (RawClient client : silent) {
             client.close();
@@ -216,7 +228,7 @@ class SlowClientTest {
      */
     @Test
     void smallRequestsDoNotWaitForLargeOnesThatStall() throws IOException {
-        VarveServer running = start(options().timeouts(timeouts()).requestMemoryBytes(16L * MIB));
+        VarveServer running = startWithManualTime(options().timeouts(timeouts()).requestMemoryBytes(16L * MIB));
         String big = head("PUT /put?key=a", "Content-Length: " + 8 * MIB + "\r\n");
         List<RawClient> stalled = new ArrayList<>();
         for (int i = 0; i < 10; i++) {
@@ -226,12 +238,11 @@ class SlowClientTest {
         try (RawClient small = new RawClient(running.httpAddress())) {
             for (int i = 0; i < 100; i++) {
                 String body = "x".repeat(100 * i);
-                String put = head("PUT /put?key=b&timeout=5s", "Content-Length: " + body.length() + "\r\n") + body;
+                String put = head("PUT /put?key=b", "Content-Length: " + body.length() + "\r\n") + body;
                 assertThat(small.exchange(put).status()).isEqualTo(200);
                 assertThat(small.exchange(head("GET /read?key=b")).text()).isEqualTo(body);
             }
-            String chunked =
-                    head("PUT /put?key=c&timeout=5s", "Transfer-Encoding: chunked\r\n") + "1\r\nx\r\n0\r\n\r\n";
+            String chunked = head("PUT /put?key=c", "Transfer-Encoding: chunked\r\n") + "1\r\nx\r\n0\r\n\r\n";
             assertThat(small.exchange(chunked).status()).isEqualTo(200);
         }
         for (RawClient client : stalled) {
@@ -351,13 +362,13 @@ class SlowClientTest {
 
     @Test
     void requestsThatAreHeldBackForASlowClientAreNotLate() throws IOException {
-        VarveServer running = start(options().timeouts(timeouts().withHeader(Duration.ofMillis(500))));
+        VarveServer running = startWithManualTime(options().timeouts(timeouts().withHeader(Duration.ofMillis(500))));
         byte[] value = new byte[30_000];
         running.store().put(new byte[] {'v'}, value);
         int requests = 1_000;
         try (RawClient slow = new RawClient(running.httpAddress(), 8 << 10)) {
             slow.send(head("GET /read?key=v").repeat(requests));
-            awaitSeconds(running, 2);
+            time.pass(Duration.ofMillis(200), 10);
             for (int i = 0; i < requests; i++) {
                 Answer answer = slow.answer();
                 assertThat(answer.status()).as("answer %d", i).isEqualTo(200);
@@ -391,7 +402,8 @@ class SlowClientTest {
 
     static void awaitMetric(InetSocketAddress address, String name, long value) throws IOException {
         double found = Double.NaN;
-        for (int i = 0; i < 10_000 && found != (double) value; i++) {
+        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(40);
+        for (; found != (double) value && System.nanoTime() - end < 0; LockSupport.parkNanos(1_000_000)) {
             try (RawClient client = new RawClient(address)) {
                 String page = client.exchange(head("GET /metrics")).text();
                 int at = page.indexOf("\n" + name + " ") + name.length() + 2;

@@ -22,6 +22,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
@@ -215,13 +216,17 @@ class TlsTest {
 
     @Test
     void aStoppingServerDoesNotWaitForSilentConnections() throws Exception {
-        VarveServer server = VarveServer.start(options().build());
+        Duration patient = Duration.ofMinutes(5);
+        VarveServer server = VarveServer.start(options()
+                .timeouts(Timeouts.defaults()
+                        .withHeader(patient)
+                        .withIdle(patient)
+                        .withShutdown(patient))
+                .build());
         try (RawClient silent = new RawClient(address(server));
                 RawClient idle = secure(server)) {
             assertThat(idle.exchange(head("GET /livez")).status()).isEqualTo(200);
-            Instant begun = Instant.now();
-            server.close();
-            assertThat(Duration.between(begun, Instant.now())).isLessThan(Duration.ofSeconds(8));
+            assertThat(CompletableFuture.runAsync(server::close)).succeedsWithin(Duration.ofMinutes(1));
             assertThat(silent.rest()).isNullOrEmpty();
             assertThat(idle.rest()).isEmpty();
         }

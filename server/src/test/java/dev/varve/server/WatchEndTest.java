@@ -40,9 +40,8 @@ class WatchEndTest {
     @TempDir
     private Path directory = Path.of("");
 
-    private VarveServer start() {
-        return VarveServer.start(
-                ServerOptions.builder(directory).http("127.0.0.1", 0).build());
+    private VarveServer start(StoppedTime time) {
+        return time.start(ServerOptions.builder(directory).http("127.0.0.1", 0).build());
     }
 
     private static Answer call(RawClient client, String line, String body) throws IOException {
@@ -69,7 +68,9 @@ class WatchEndTest {
         return lines;
     }
 
-    private static void checkEveryLoss(InetSocketAddress written, InetSocketAddress watched) throws IOException {
+    /** @param expire lets five seconds pass if the clock of the server stands still */
+    private static void checkEveryLoss(InetSocketAddress written, InetSocketAddress watched, Runnable expire)
+            throws IOException {
         for (Loss loss : Loss.values()) {
             try (RawClient admin = new RawClient(written)) {
                 String user = "/v1/users/" + loss.name().toLowerCase(Locale.ROOT);
@@ -83,8 +84,10 @@ class WatchEndTest {
                         case DISABLED -> call(admin, "PUT " + user, "{\"disabled\":true," + RIGHTS + "}");
                         case NARROWED -> call(admin, "PUT " + user, "{\"rights\":[{\"read\":\"conf/open/\"}]}");
                         case SECRET_REMOVED -> call(admin, "DELETE " + user + "/secrets/" + member(secret, "id"), "");
-                        case SECRET_EXPIRED ->
+                        case SECRET_EXPIRED -> {
+                            expire.run();
                             HttpCluster.until("the secret expires", () -> isRefused(written, secret));
+                        }
                     }
                     call(admin, "PUT /put?key=conf/db", "new-password");
                     assertThat(rest(watch)).as(loss.name()).containsExactly(NOT_ALLOWED);
@@ -132,8 +135,9 @@ class WatchEndTest {
 
     @Test
     void noWriteFollowsTheLossOfTheRight() throws IOException {
-        try (VarveServer server = start()) {
-            checkEveryLoss(server.httpAddress(), server.httpAddress());
+        StoppedTime time = new StoppedTime();
+        try (VarveServer server = start(time)) {
+            checkEveryLoss(server.httpAddress(), server.httpAddress(), () -> time.advance(Duration.ofMillis(5001)));
         }
     }
 
@@ -149,7 +153,7 @@ class WatchEndTest {
             String removed = followers.getFirst();
             try (WatchClient stays = new WatchClient(cluster.http(leader), "?prefix=k&heartbeat=1s");
                     WatchClient leaves = new WatchClient(cluster.http(removed), "?prefix=k&heartbeat=1s")) {
-                checkEveryLoss(cluster.http(leader), cluster.http(removed));
+                checkEveryLoss(cluster.http(leader), cluster.http(removed), () -> {});
 
                 HttpCluster.until(
                         "the node is removed",

@@ -48,10 +48,9 @@ class WatchTest {
         return start(store, Timeouts.defaults());
     }
 
-    private VarveServer startImpatient() {
+    private static Timeouts impatient() {
         Duration brief = Duration.ofMillis(300);
-        return start(
-                StoreOptions.defaults(), Timeouts.defaults().withIdle(brief).withWrite(brief));
+        return Timeouts.defaults().withIdle(brief).withWrite(brief);
     }
 
     private VarveServer start(StoreOptions store, Timeouts timeouts) {
@@ -316,7 +315,7 @@ class WatchTest {
     @Test
     @Tag("proof")
     void anIdleWatchGetsProgressAndHeartbeatsAndOutlivesTheTimeouts() throws IOException {
-        VarveServer running = startImpatient();
+        VarveServer running = start(StoreOptions.defaults(), impatient());
         Store store = running.store();
         try (WatchClient watch = new WatchClient(running.httpAddress(), "?prefix=a&heartbeat=1s&timeout=10ms")) {
             watch.line();
@@ -329,7 +328,10 @@ class WatchTest {
 
     @Test
     void aSlowClientMissesNothingAndIsNotDisconnected() throws Exception {
-        VarveServer running = startImpatient();
+        ManualTime time = new ManualTime();
+        VarveServer running =
+                time.start(ServerOptions.builder(directory).http("127.0.0.1", 0).timeouts(impatient()));
+        server = running;
         Store store = running.store();
         int writes = 3000;
         try (WatchClient watch = new WatchClient(new RawClient(running.httpAddress(), 4 * KIB), "")) {
@@ -337,7 +339,7 @@ class WatchTest {
             for (int i = 0; i < writes; i++) {
                 store.put(bytes("k" + i), new byte[KIB], Durability.ACCEPTED);
             }
-            Thread.sleep(1000); // Longer than the timeout of a client that takes nothing.
+            time.pass(Duration.ofMillis(200), 8); // Longer than the timeout of a client that takes nothing.
             for (int i = 0; i < writes; i++) {
                 assertThat(watch.write()).contains("\"key\":\"k" + i + "\"");
             }
@@ -346,17 +348,20 @@ class WatchTest {
 
     @Test
     void theServerEndsItsWatchesWhenItStops() throws IOException {
-        VarveServer running = start();
+        // A server that waits for the watch takes longer than the test may.
+        VarveServer running = VarveServer.start(ServerOptions.builder(directory)
+                .http("127.0.0.1", 0)
+                .timeouts(Timeouts.defaults().withShutdown(Duration.ofMinutes(2)))
+                .build());
+        server = running;
         try (WatchClient watch = new WatchClient(running.httpAddress(), "")) {
             watch.line();
-            long begun = System.nanoTime();
+
             CompletableFuture<Void> stopped = CompletableFuture.runAsync(running::close);
             assertThat(watch.line()).isEqualTo("{\"end\":{\"code\":\"shutting-down\"}}");
             assertThat(watch.line()).isNull();
             assertThat(watch.isClosed()).isTrue();
-            stopped.join();
-            assertThat(System.nanoTime() - begun)
-                    .isLessThan(Duration.ofSeconds(20).toNanos());
+            assertThat(stopped).succeedsWithin(Duration.ofSeconds(50));
         }
     }
 

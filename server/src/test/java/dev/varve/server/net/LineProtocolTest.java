@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
+import dev.varve.server.ManualTime;
 import dev.varve.server.Timeouts;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.server.metrics.Protocol;
@@ -41,11 +42,12 @@ import org.junit.jupiter.api.Timeout;
 class LineProtocolTest {
 
     private final BlockingQueue<Line> later = new LinkedBlockingQueue<>();
+    private final ManualTime time = new ManualTime();
     private final NetworkContext network = new NetworkContext(
             Timeouts.defaults().withRequest(Duration.ofSeconds(2)),
             new RequestMemory(1 << 20, 1 << 10),
             2,
-            System::nanoTime,
+            time::nanos,
             InstantSource.system());
     private final EventLoops loops = new EventLoops(network, 1);
     private Port port;
@@ -244,9 +246,11 @@ class LineProtocolTest {
     void aWriteWithoutAResultAtItsDeadlineHasAnUnknownOutcome() throws Exception {
         try (Client client = new Client()) {
             client.send("later\nnow\n");
+            Line late = later.take();
+            time.advance(Duration.ofMillis(2001));
             assertThat(client.answer()).isEqualTo("outcome-unknown");
             assertThat(client.answer()).isEqualTo("now");
-            later.take().arrive();
+            late.arrive();
             client.send("next\n");
             assertThat(client.answer()).isEqualTo("next");
         }
@@ -272,12 +276,16 @@ class LineProtocolTest {
             client.send("later\n");
             Line begun = later.take();
             CompletableFuture<Void> closing = CompletableFuture.runAsync(() -> {
-                loops.drain(TimeUnit.SECONDS.toNanos(30));
+                loops.drain(TimeUnit.MINUTES.toNanos(2)); // Longer than the test may take.
             });
             begun.arrive();
             assertThat(client.answer()).isEqualTo("later");
             assertThat(client.answer()).as("the end").isNull();
-            closing.get(30, TimeUnit.SECONDS);
+            while (!closing.isDone()) { // The connection lingers for a while after its last answer.
+                time.advance(Duration.ofMillis(500));
+                Thread.sleep(20);
+            }
+            closing.get();
         }
     }
 }

@@ -7,6 +7,7 @@ import static dev.varve.server.resp.WaitingFixture.until;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.ClusterSettings;
+import dev.varve.server.ManualTime;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.StoppedTime;
 import dev.varve.server.Timeouts;
@@ -17,7 +18,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
@@ -32,12 +32,11 @@ class LongWritesTest {
 
     private static final List<String> ENDLESS = List.of("EVAL", "while true do end", "1", "k");
 
-    private final AtomicLong nanos = new AtomicLong(1);
+    private final ManualTime time = new ManualTime();
 
-    /** How often the threads of the read pool, and the event loop, have read the clock. */
+    /** How often the threads of the read pool have read the clock. */
     private final AtomicLong poolReads = new AtomicLong();
 
-    private final AtomicLong loopReads = new AtomicLong();
     private final List<RedisSocket> clients = new ArrayList<>();
 
     /** Whether the threads of the read pool hang, as in a stalled disk. */
@@ -49,17 +48,14 @@ class LongWritesTest {
     private RedisSocket script;
 
     private long clock() {
-        String thread = Thread.currentThread().getName();
-        if (thread.startsWith("varve-read")) {
+        if (Thread.currentThread().getName().startsWith("varve-read")) {
             while (stalled) {
                 hangs = true;
                 LockSupport.parkNanos(1_000_000);
             }
             poolReads.incrementAndGet();
-        } else if (thread.startsWith("varve-http")) {
-            loopReads.incrementAndGet();
         }
-        return nanos.get();
+        return time.nanos();
     }
 
     @BeforeEach
@@ -76,13 +72,13 @@ class LongWritesTest {
         script = connect();
         assertThat(call(other, "HSET h f v")).isEqualTo(":1");
         script.send(ENDLESS);
-        awaitReads(poolReads, 1000);
+        awaitReads(1000);
     }
 
     @AfterEach
     void stop() throws IOException {
         stalled = false;
-        nanos.addAndGet(TimeUnit.MINUTES.toNanos(1));
+        time.advance(Duration.ofMinutes(1));
         for (RedisSocket client : clients) {
             client.close();
         }
@@ -95,18 +91,23 @@ class LongWritesTest {
         return clients.getLast();
     }
 
-    private static void awaitReads(AtomicLong reads, int count) throws Exception {
-        long before = reads.get();
-        until("the clock is read", () -> reads.get() > before + count);
+    private void awaitReads(int count) throws Exception {
+        long before = poolReads.get();
+        until("the clock is read", () -> poolReads.get() > before + count);
+    }
+
+    /** Waits until the event loop has checked the timeouts twice. */
+    private void awaitTimeouts() {
+        time.pass(Duration.ofNanos(1), 2);
     }
 
     /** Lets time pass in steps, each of which the script and the timeouts see. */
     private void pass(int seconds) throws Exception {
         assertThat(call(other, "PING")).isEqualTo("+PONG"); // The loop has read what was sent before.
         for (int i = 0; i < seconds; i += 2) {
-            nanos.addAndGet(TimeUnit.SECONDS.toNanos(2));
-            awaitReads(poolReads, 100);
-            awaitReads(loopReads, 8);
+            time.advance(Duration.ofSeconds(2));
+            awaitReads(100);
+            awaitTimeouts();
         }
     }
 
@@ -150,8 +151,8 @@ class LongWritesTest {
         pass(20);
         stalled = true;
         until("the script hangs", () -> hangs);
-        nanos.addAndGet(TimeUnit.SECONDS.toNanos(7));
-        awaitReads(loopReads, 8);
+        time.advance(Duration.ofSeconds(7));
+        awaitTimeouts();
         stalled = false;
 
         kill();
@@ -164,7 +165,7 @@ class LongWritesTest {
         pass(4);
         stalled = true;
         until("the script hangs", () -> hangs);
-        nanos.addAndGet(TimeUnit.SECONDS.toNanos(4));
+        time.advance(Duration.ofSeconds(4));
 
         assertThat(script.reply()).startsWith("-UNKNOWN");
         assertThat(behind.reply()).startsWith("-UNKNOWN");

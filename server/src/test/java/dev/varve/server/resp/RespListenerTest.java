@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.server.ClusterSettings;
+import dev.varve.server.ManualTime;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.StoppedTime;
 import dev.varve.server.Timeouts;
@@ -17,7 +18,6 @@ import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -47,7 +47,6 @@ class RespListenerTest {
                 .start(ServerOptions.builder(directory.resolve("data"))
                         .http("127.0.0.1", 0)
                         .resp(new ClusterSettings.Address("127.0.0.1", 0))
-                        .timeouts(Timeouts.defaults().withIdle(Duration.ofMillis(300)))
                         .build());
         client = connect();
     }
@@ -263,9 +262,15 @@ class RespListenerTest {
     }
 
     @Test
-    void idleConnectionsStayOpen() throws Exception {
+    void idleConnectionsStayOpen() throws IOException {
+        ManualTime time = new ManualTime();
+        stop();
+        server = time.start(ServerOptions.builder(directory.resolve("data"))
+                .http("127.0.0.1", 0)
+                .resp(new ClusterSettings.Address("127.0.0.1", 0)));
+        client = connect();
         assertThat(client.call("PING")).isEqualTo("+PONG");
-        Thread.sleep(1000); // More than three times the limits for HTTP.
+        time.pass(Timeouts.defaults().idle(), 3); // The limit for HTTP.
         assertThat(client.call("PING")).isEqualTo("+PONG");
     }
 
