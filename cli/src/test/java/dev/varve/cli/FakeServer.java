@@ -4,6 +4,7 @@ import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import dev.varve.client.Entry;
 import dev.varve.client.EntryJson;
+import dev.varve.testkit.network.FreePort;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -94,7 +95,7 @@ public final class FakeServer implements AutoCloseable {
 
     public FakeServer() {
         try {
-            port = start(0);
+            port = start(FreePort.find()); // No connection takes this port before a restart.
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -10,6 +10,8 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /** Runs command lines in this process, and keeps what they print. */
@@ -40,6 +42,19 @@ public final class Shell {
 
     /** Runs a command and returns its exit code. */
     public int run(String... arguments) {
+        return run(Ticker.system(), arguments);
+    }
+
+    /**
+     * Runs a command by a clock that advances an hour at each read. So the command gives up a wait after the first
+     * attempt, while each request has its usual timeout.
+     */
+    public int runOutOfTime(String... arguments) {
+        AtomicLong nanos = new AtomicLong();
+        return run(() -> nanos.addAndGet(TimeUnit.HOURS.toNanos(1)), arguments);
+    }
+
+    private int run(Ticker ticker, String[] arguments) {
         out.reset();
         err.reset();
         Console console = new Console(
@@ -48,7 +63,7 @@ public final class Shell {
                 new PrintStream(err, true, StandardCharsets.UTF_8),
                 false,
                 environment,
-                Ticker.system(),
+                ticker,
                 outTerminal,
                 typed == null ? null : () -> typed);
         return Main.execute(console, arguments);

@@ -137,7 +137,8 @@ class ClusterCommandTest {
         assertThat(shell.out()).contains("n1 was removed from the cluster.");
 
         server.unknownChanges.set(Integer.MAX_VALUE);
-        assertThat(run("remove", "n1", "--timeout", "300ms")).isEqualTo(1);
+        assertThat(shell.runOutOfTime("cluster", "remove", "n1", "--url", server.url()))
+                .isEqualTo(1);
         assertThat(shell.err()).contains("members", "varve cluster status").doesNotContain("key");
     }
 

@@ -166,7 +166,7 @@ class ShardsCommandTest {
     void aSettingOfTheBalancerIsReportedOnlyWhenTheListShowsIt() {
         changeStatus = 204;
         lists.add(balanced(false, drained(0, false)));
-        assertThat(shell.run("shards", "pause", "--timeout=1s")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.runOutOfTime("shards", "pause")).isEqualTo(ExitCode.FAILED);
         assertThat(shell.run("shards", "set", "--rest=1500ms")).isEqualTo(ExitCode.USAGE);
         assertThat(shell.run("shards", "set")).isZero();
         assertThat(shell.run("shards", "resume")).isZero();
@@ -200,7 +200,7 @@ class ShardsCommandTest {
         lists.clear();
         lists.add(balanced(
                 false, drained(1, false), new ShardStatus.Obstacle("drain", "no-target", 1, "c", "No node.\033")));
-        assertThat(shell.run("cluster", "drain", "c", "--timeout=1s")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.runOutOfTime("cluster", "drain", "c")).isEqualTo(ExitCode.FAILED);
         assertThat(shell.err()).contains("No node.", "goes on by itself").doesNotContain("\033");
         assertThat(shell.run("shards", "list")).isZero();
         assertThat(shell.out()).contains("ZONE", "east", "c is being drained: 1 replica left", "balancer: No node.");
@@ -254,7 +254,7 @@ class ShardsCommandTest {
         List<ShardJob> done = List.of(job("split", "done", 1, null));
         Shard parent = shard(1, null, "m", "a:leader", "b", "c");
         lists.add(status(done, parent, shard(2, "m", null, "a", "b", "c")));
-        assertThat(shell.run("shards", "split", "m", "--timeout=1s")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.runOutOfTime("shards", "split", "m")).isEqualTo(ExitCode.FAILED);
         assertThat(shell.out()).isEmpty();
         assertThat(shell.err()).contains("Job 7 has ended, but shard 2 lacks a leader");
 
@@ -343,8 +343,7 @@ class ShardsCommandTest {
         lists.add(new ShardStatus(3, List.of(), List.of(ShownKey.of("bull:")), List.of(), List.of()));
         assertThat(shell.run("shards", "keep", "bull:")).isZero();
         assertThat(shell.out()).isEqualTo("The keys that begin with 'bull:' stay in one shard.\n");
-        assertThat(shell.run("shards", "keep", "--stop", "bull:", "--timeout=1s"))
-                .isEqualTo(ExitCode.FAILED);
+        assertThat(shell.runOutOfTime("shards", "keep", "--stop", "bull:")).isEqualTo(ExitCode.FAILED);
         assertThat(changes)
                 .containsExactly("PUT /v1/shards/kept?prefix=bull%3A", "DELETE /v1/shards/kept?prefix=bull%3A");
     }

@@ -108,7 +108,7 @@ class BackupTest {
             millisLeft.add((Long) redis("PTTL", command.get(1)));
         }
         String file = directory.resolve(name).toString();
-        varve(ExitCode.OK, "range", "--timeout", "5s");
+        varve(ExitCode.OK, "range");
         varve(ExitCode.OK, "export", file, "--wait", "1ms");
         client.deletePrefix(new byte[0]);
         varve(ExitCode.OK, "import", file);
