@@ -16,11 +16,14 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Named;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Every kind of call goes on to the next server if the first one hangs, or is away behind its gateway. */
 @Timeout(60)
+@Execution(ExecutionMode.CONCURRENT)
 class FailoverTest {
 
     private static final byte[] KEY = "key".getBytes(UTF_8);
@@ -32,7 +35,7 @@ class FailoverTest {
 
     /** Longer than a test may take, so only a probe can find a server that hangs. */
     private static final ClientOptions PATIENT =
-            new ClientOptions(Duration.ofMillis(200), Duration.ofMinutes(5), Duration.ofSeconds(10));
+            new ClientOptions(Duration.ofSeconds(2), Duration.ofMinutes(5), Duration.ofSeconds(10));
 
     private static final ClientOptions QUICK = ClientOptions.defaults().withRequestTimeout(Duration.ofSeconds(2));
 
@@ -67,23 +70,20 @@ class FailoverTest {
 
     @Test
     void aServerThatHangsIsGivenUpBeforeTheTimeoutAlsoBehindOneThatIsDown() throws IOException {
-        String down;
-        try (ServerSocket closed = hanging()) {
-            down = url(closed);
-        }
-        try (ServerSocket hanging = hanging();
+        try (ClosedPort down = new ClosedPort();
+                ServerSocket hanging = hanging();
                 ScriptedServer well = new ScriptedServer(OK);
-                VarveClient client = VarveClient.connect(down + "," + url(hanging) + "," + well.url(), PATIENT)) {
+                VarveClient client = VarveClient.connect(down.url() + "," + url(hanging) + "," + well.url(), PATIENT)) {
             assertThat(client.increment(KEY, 1)).isEqualTo(1);
         }
     }
 
     @Test
     void aSlowRequestStaysWithAServerThatAnswersProbes() throws Exception {
-        ClientOptions options = ClientOptions.defaults().withRequestTimeout(Duration.ofSeconds(8));
+
         try (ScriptedServer slow = ScriptedServer.stalling("", OK);
                 ScriptedServer other = new ScriptedServer(OK);
-                VarveClient client = VarveClient.connect(slow.url() + ("," + other.url()).repeat(4), options)) {
+                VarveClient client = VarveClient.connect(slow.url() + "," + other.url())) {
             CompletableFuture<Long> counted = client.async().increment(KEY, 1);
             slow.awaitRequests(2);
             assertThat(slow.requests().getLast()).startsWith("GET /livez ");
@@ -93,13 +93,20 @@ class FailoverTest {
     }
 
     @Test
-    void aCallFailsIfAllServersHang() throws IOException {
-        ClientOptions options = ClientOptions.defaults().withRequestTimeout(Duration.ofMillis(200));
+    void aWriteFailsIfAllServersHang() throws IOException {
+        assertFailsIfAllServersHang(client -> client.put(KEY, KEY), OutcomeUnknownException.class);
+    }
+
+    @Test
+    void aWatchFailsIfAllServersHang() throws IOException {
+        assertFailsIfAllServersHang(client -> client.watch(KEY, null).close(), InterruptedAnswerException.class);
+    }
+
+    private static void assertFailsIfAllServersHang(Consumer<VarveClient> call, Class<?> failure) throws IOException {
         try (ServerSocket first = hanging();
                 ServerSocket second = hanging();
-                VarveClient client = VarveClient.connect(url(first) + "," + url(second), options)) {
-            assertThatThrownBy(() -> client.put(KEY, KEY)).isInstanceOf(OutcomeUnknownException.class);
-            assertThatThrownBy(() -> client.watch(KEY, null)).isInstanceOf(InterruptedAnswerException.class);
+                VarveClient client = VarveClient.connect(url(first) + "," + url(second), QUICK)) {
+            assertThatThrownBy(() -> call.accept(client)).isInstanceOf(failure);
         }
     }
 

@@ -8,7 +8,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.ServerSocket;
 import java.net.URI;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -17,9 +16,12 @@ import java.util.List;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
+@Execution(ExecutionMode.CONCURRENT)
 class VarveClientTest {
 
     /** A timeout for tests in which one answer must arrive, and another one must not. */
@@ -57,12 +59,6 @@ class VarveClientTest {
 
     private VarveClient client(String urls) {
         return VarveClient.connect(urls, ClientOptions.defaults(), waiter);
-    }
-
-    private static String nobody() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return "http://127.0.0.1:" + socket.getLocalPort();
-        }
     }
 
     @Test
@@ -163,7 +159,8 @@ class VarveClientTest {
     @Test
     void theNextServerIsUsedWhenOneCannotBeReached() throws IOException {
         try (ScriptedServer server = new ScriptedServer(OK, OK);
-                VarveClient client = client(nobody() + "," + server.url())) {
+                ClosedPort nobody = new ClosedPort();
+                VarveClient client = client(nobody.url() + "," + server.url())) {
             client.put(KEY, KEY);
             client.put(KEY, KEY);
             assertThat(server.requests()).hasSize(2);
@@ -172,11 +169,11 @@ class VarveClientTest {
 
     @Test
     void nobodyReachableIsSaidWithTheAddressesAndWhatToDo() throws IOException {
-        String url = nobody();
-        try (VarveClient client = client(url)) {
+        try (ClosedPort nobody = new ClosedPort();
+                VarveClient client = client(nobody.url())) {
             assertThatThrownBy(() -> client.put(KEY, KEY))
                     .isInstanceOf(UnreachableException.class)
-                    .hasMessageContaining(url)
+                    .hasMessageContaining(nobody.url())
                     .hasMessageContaining("varve server");
         }
     }
@@ -416,7 +413,7 @@ class VarveClientTest {
     }
 
     private static VarveClient impatient(ScriptedServer server) {
-        return VarveClient.connect(server.url(), ClientOptions.defaults().withRequestTimeout(Duration.ofMillis(200)));
+        return VarveClient.connect(server.url(), ClientOptions.defaults().withRequestTimeout(ENOUGH_FOR_AN_ANSWER));
     }
 
     @Test
@@ -428,7 +425,7 @@ class VarveClientTest {
             assertThatThrownBy(() -> client.get(KEY))
                     .isInstanceOf(InterruptedAnswerException.class)
                     .hasMessageContaining("GET /read")
-                    .hasMessageContaining("within 200 ms");
+                    .hasMessageContaining("within 3000 ms");
         }
     }
 
