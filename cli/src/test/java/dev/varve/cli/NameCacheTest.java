@@ -7,11 +7,13 @@ import java.io.File;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** The JVM reads the settings of its cache only once, so each test has a process of its own. */
 @Timeout(60)
+@Tag("proof")
 class NameCacheTest {
 
     /** Runs the program, and then prints the times that the JVM's cache really uses. */

@@ -6,6 +6,7 @@ import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class RequestSlotsTest {
@@ -18,6 +19,7 @@ class RequestSlotsTest {
      * the outcome of every other write stays unknown, so that its slot is not free at once.
      */
     @Test
+    @Tag("proof")
     void threeMillionWritesOfOneClientAreNotRefused() {
         RequestSlots slots = new RequestSlots();
         Map<String, Long> remembered = new HashMap<>();

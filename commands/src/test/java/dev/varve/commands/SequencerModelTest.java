@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.commands.RandomInterleaving.Ending;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
+import dev.varve.testkit.Seeds;
 import java.nio.file.Path;
 import java.util.EnumMap;
 import java.util.Map;
@@ -23,7 +24,7 @@ final class SequencerModelTest {
     void everyAnswerIsThatOfASequentialExecution(@TempDir Path directory) {
         Long onlySeed = Long.getLong("sequencer.seed");
         long first = onlySeed != null ? onlySeed : Long.getLong("varve.sample", 0) + 1;
-        long runs = onlySeed != null ? 1 : Long.getLong("sequencer.runs", 3000);
+        long runs = onlySeed != null ? 1 : Long.getLong("sequencer.runs", Seeds.count(3000));
         Map<Ending, Integer> endings = new EnumMap<>(Ending.class);
         try (ExecutorService committer = Executors.newSingleThreadExecutor();
                 Store encoding = Store.open(directory, StoreOptions.defaults())) {

@@ -19,6 +19,7 @@ import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
+import dev.varve.testkit.Seeds;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -44,7 +45,7 @@ import org.junit.jupiter.api.Test;
 final class WriteSequencerStressTest {
 
     private static final int THREADS = 4;
-    private static final int COMMANDS = 20_000;
+    private static final int COMMANDS = Seeds.count(20_000);
     private static final int KEYS = 8;
     private static final int IN_FLIGHT = 40;
     private static final ValueLimits LIMITS = ValueLimits.of(StoreOptions.defaults());

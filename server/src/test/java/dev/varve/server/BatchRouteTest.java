@@ -8,6 +8,7 @@ import dev.varve.server.RawClient.Answer;
 import dev.varve.storage.KeyRange;
 import java.io.IOException;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -261,6 +262,7 @@ class BatchRouteTest extends SharedServer {
     }
 
     @Test
+    @Tag("proof")
     void theNumberOfOperationsHasNoLimit() throws IOException {
         StringBuilder json = new StringBuilder("{\"do\":[");
         for (int i = 0; i < 400_000; i++) {

@@ -365,7 +365,8 @@ class LinkedChildTest {
         List<Crash> crashes = crashes(new AtomicBoolean());
         String member = shards.create(CHILD, "a", MemberStore.INCARNATION);
         shards.delete(CHILD);
-        for (Crash crash : crashes) {
+        for (int i = Seeds.offset(Seeds.stride()); i < crashes.size(); i += Seeds.stride()) {
+            Crash crash = crashes.get(i);
             Environment again = restart(crash);
             ShardDirectories found = new ShardDirectories(again, DATA);
             String expected = found.list().isEmpty() ? found.create(CHILD, "a", MemberStore.INCARNATION) : member;

@@ -21,6 +21,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -240,6 +241,7 @@ class UserCommandsTest {
 
     /** {@code script} runs the program on a terminal. */
     @Test
+    @Tag("proof")
     void theTerminalDoesNotShowTheSecret() throws Exception {
         assumeTrue(Files.isExecutable(Path.of("/usr/bin/script")), () -> MissingTool.skip("script is not installed"));
         required = ADMIN;
