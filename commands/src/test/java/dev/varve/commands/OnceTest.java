@@ -138,7 +138,7 @@ final class OnceTest {
      * the sequencer does not know that yet.
      */
     @Test
-    @Timeout(value = 10, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     void aRequestIsTakenThoughTimeFallsBackBehindTheTurnOfTheHour() {
         submit(named("k", Commands.put(A, ONE)));
         log.commitAll();

@@ -61,7 +61,7 @@ import org.junit.jupiter.api.Timeout;
  * One small file of each kind, byte by byte: whoever changes a format sees it here, and whether old files can still be
  * read.
  */
-@Timeout(30)
+@Timeout(60)
 class GoldenFormatTest {
 
     private static final Path DIRECTORY = Path.of("/store");

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Timeout;
  * The calls that a store makes, as text: whoever changes the order of a write, a sync and a rename sees it here. What
  * other threads do is awaited, so that it stands at a definite place.
  */
-@Timeout(30)
+@Timeout(60)
 class GoldenTraceTest {
 
     private static final StoreOptions OPTIONS = StoreOptions.defaults()

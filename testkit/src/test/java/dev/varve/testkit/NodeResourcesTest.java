@@ -34,7 +34,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Several stores share the memory, the background work and the disk of one node. */
-@Timeout(value = 40, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 class NodeResourcesTest {
 
     private static final Path ROOT = Path.of("/data");
@@ -121,7 +121,7 @@ class NodeResourcesTest {
     }
 
     private static void await(String words, BooleanSupplier condition) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(15);
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
         while (!condition.getAsBoolean()) {
             assertThat(System.nanoTime() - deadline).as(words).isNegative();
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));

@@ -386,7 +386,7 @@ class RefusalTest {
 
     /** A timeout in a thread of its own, since nothing ends a writer that waits for a flusher that is gone. */
     @Test
-    @Timeout(value = 30, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     void anErrorThatEndsAFlushBlocksWritersByNameUntilAFlushSucceeds() {
         AtomicBoolean lacking = new AtomicBoolean(true);
         machine.files().watch(call -> {

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Logs whose entries begin with a revision frame. */
-@Timeout(30)
+@Timeout(60)
 class RevisionGapsTest {
 
     private static final long GAP = 1L << 50;

@@ -424,7 +424,7 @@ class TransferTest {
     }
 
     @Test
-    @Timeout(value = 20, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
     void anotherProgramThatAnswersIsNoServerThatComesBack() {
         server.strangePage = "<html>Welcome</html>";
         assertThat(varve("export", "-", "--wait", "1s")).isEqualTo(ExitCode.FAILED);

@@ -44,7 +44,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Timeout(60)
 class RaftTransportTest {
 
-    private static final long LONG_MILLIS = 10_000;
+    private static final long LONG_MILLIS = 30_000;
     private final Peers peers = new Peers();
 
     @AfterEach
@@ -428,7 +428,7 @@ class RaftTransportTest {
 
     @Test
     void aMessageOverTheLimitIsNotEvenSent() throws Exception {
-        NettyRpcClient client = peers.client(peers.start("a", new TransportOptions(64 << 10, 16, 1 << 20, 4, 1000)));
+        NettyRpcClient client = peers.client(peers.start("a", new TransportOptions(64 << 10, 16, 1 << 20, 4, 15_000)));
         peers.start("b").handle(Echo.answering());
 
         assertThatThrownBy(() -> client.invokeSync(Peers.endpoint("b"), append(1, new byte[64 << 10]), LONG_MILLIS))

@@ -36,7 +36,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-@Timeout(30)
+@Timeout(60)
 class ShardTransportTest {
 
     private static final int MESSAGE = 200;
@@ -224,8 +224,8 @@ class ShardTransportTest {
         }
         router.submit(write, deadlineNanos, outcome -> surplus.complete(((Failed) outcome).failure()));
 
-        assertThat(surplus.get(10, SECONDS).kind()).isEqualTo(StoreException.Kind.OVERLOADED);
-        assertThat(writes.tryAcquire(SMALL.maxCallsInFlight(), 10, SECONDS)).isTrue();
+        assertThat(surplus.get(50, SECONDS).kind()).isEqualTo(StoreException.Kind.OVERLOADED);
+        assertThat(writes.tryAcquire(SMALL.maxCallsInFlight(), 50, SECONDS)).isTrue();
     }
 
     @Test

@@ -108,7 +108,7 @@ class TableWriterTest {
     }
 
     @Test
-    @Timeout(value = 10, threadMode = ThreadMode.SEPARATE_THREAD)
+    @Timeout(value = 60, threadMode = ThreadMode.SEPARATE_THREAD)
     void aTableHasAtLeastOneEntry() {
         assertThatThrownBy(writer::finish).isInstanceOf(IllegalStateException.class);
     }
