@@ -7,6 +7,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.testkit.Seeds;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.concurrent.ExecutorService;
@@ -20,24 +21,37 @@ import org.junit.jupiter.api.io.TempDir;
  */
 final class SequencerModelTest {
 
+    private static final int ALL_RUNS = 3000;
+
     @Test
     void everyAnswerIsThatOfASequentialExecution(@TempDir Path directory) {
         Long onlySeed = Long.getLong("sequencer.seed");
         long first = onlySeed != null ? onlySeed : Long.getLong("varve.sample", 0) + 1;
-        long runs = onlySeed != null ? 1 : Long.getLong("sequencer.runs", Seeds.count(3000));
+        long runs = onlySeed != null ? 1 : Long.getLong("sequencer.runs", Seeds.count(ALL_RUNS));
         Map<Ending, Integer> endings = new EnumMap<>(Ending.class);
+        int done = 0;
         try (ExecutorService committer = Executors.newSingleThreadExecutor();
                 Store encoding = Store.open(directory, StoreOptions.defaults())) {
-            for (long seed = first; seed < first + runs; seed++) {
-                run(seed, committer, encoding).forEach((ending, count) -> endings.merge(ending, count, Integer::sum));
+            // A few runs may meet an ending too seldom. Then the next seeds follow.
+            for (; done < runs || (onlySeed == null && done < ALL_RUNS && rarest(endings) <= done); done++) {
+                run(first + done, committer, encoding)
+                        .forEach((ending, count) -> endings.merge(ending, count, Integer::sum));
             }
         }
         if (onlySeed == null) {
-            assertThat(endings.values().stream().mapToInt(count -> count).min().orElseThrow())
+            assertThat(rarest(endings))
                     .as("the runs must meet every ending often: " + endings)
-                    .isGreaterThan((int) runs);
+                    .isGreaterThan(done);
             assertThat(endings).containsOnlyKeys(Ending.values());
         }
+    }
+
+    /** Returns how often the rarest ending was met. */
+    private static int rarest(Map<Ending, Integer> endings) {
+        return Arrays.stream(Ending.values())
+                .mapToInt(ending -> endings.getOrDefault(ending, 0))
+                .min()
+                .orElseThrow();
     }
 
     private static Map<Ending, Integer> run(long seed, ExecutorService committer, Store encoding) {
