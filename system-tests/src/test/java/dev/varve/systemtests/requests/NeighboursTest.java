@@ -40,6 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
  *
  * <p>{@code -Dvarve.neighbours.step=N} takes every N-th form. {@code -Dvarve.neighbours.only=REGEX} takes those that
  * begin with a match. A cluster with {@linkplain ShardLayout shards} gets all forms, in place of the single server.
+ * {@code -Dvarve.requests.split=N} gives one in N forms to that cluster, and the others to the single server.
  */
 @Tag("proof")
 class NeighboursTest {
@@ -148,7 +149,7 @@ class NeighboursTest {
 
     private Stream<DynamicTest> allTests() {
         return Stream.concat(
-                tests(CostlyRequests.all()),
+                tests(Division.OF_THIS_RUN.forCluster(CostlyRequests.all(), _ -> false)),
                 Stream.of(
                                 new Row(Need.WRITE, "set $key $value", null),
                                 new Row(Need.WRITE, "PUT /put?key=$key", "$value"))

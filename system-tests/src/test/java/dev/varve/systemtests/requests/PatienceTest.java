@@ -40,17 +40,19 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedClass;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * After every request, a connection rests, stops in the middle of the next request, or stops reading. The server has
  * its default timeouts, and a clock that the test moves past each of them. With {@linkplain ShardLayout shards},
  * all nodes have that clock.
+ *
+ * <p>With {@code -Dvarve.requests.one-way}, the tests run either with TLS or without.
  */
 @Tag("proof")
 @Execution(ExecutionMode.CONCURRENT)
 @ParameterizedClass(name = "TLS: {0}")
-@ValueSource(booleans = {false, true})
+@MethodSource("encryptions")
 @Timeout(3 * Program.PATIENCE_SECONDS)
 class PatienceTest {
 
@@ -85,6 +87,10 @@ class PatienceTest {
 
     PatienceTest(boolean encrypted) {
         this.encrypted = encrypted;
+    }
+
+    static List<Boolean> encryptions() {
+        return Division.OF_THIS_RUN.encryptions();
     }
 
     @BeforeEach

@@ -4,11 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.http.RouteTable;
 import dev.varve.server.resp.RedisTable;
+import dev.varve.systemtests.requests.Division.Sending;
 import dev.varve.systemtests.requests.Row.Need;
 import dev.varve.testkit.Seeds;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** At least one request for each route and each Redis command. See {@link Input} for the placeholders. */
@@ -308,8 +310,27 @@ final class Requests {
 
     /** Returns all rows, unless a property chooses some. */
     static List<Row> chosen() {
-        return all().stream()
-                .filter(row -> ONLY.matcher(row.toString()).lookingAt())
+        return ofThisCluster().stream().filter(Requests::isWanted).toList();
+    }
+
+    private static List<Row> ofThisCluster() {
+        return Division.OF_THIS_RUN.forCluster(all(), Row::cleansUp);
+    }
+
+    private static boolean isWanted(Row row) {
+        return ONLY.matcher(row.toString()).lookingAt();
+    }
+
+    /** Returns a {@linkplain #part part} for each way in turn, or else each row by {@linkplain Division one way}. */
+    static List<Sending> sendings(int ways) {
+        if (Division.OF_THIS_RUN.oneWay()) {
+            return Division.OF_THIS_RUN.byOneWay(ofThisCluster(), ways).stream()
+                    .filter(sending -> isWanted(sending.row()))
+                    .toList();
+        }
+        return IntStream.range(0, ways)
+                .boxed()
+                .flatMap(way -> part(way).stream().map(row -> new Sending(row, way)))
                 .toList();
     }
 

@@ -3,6 +3,7 @@ package dev.varve.systemtests.requests;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.systemtests.requests.Division.Sending;
 import dev.varve.systemtests.requests.Row.Need;
 import dev.varve.systemtests.requests.Wire.Answer;
 import java.io.EOFException;
@@ -42,6 +43,8 @@ import org.junit.jupiter.params.provider.EnumSource;
  *
  * <p>Requests are sent alone and in a transaction. A reader and a writer get the same answers and errors, also in
  * scripts, beside 110,000 foreign keys and more channels than {@code PUBSUB} can list.
+ *
+ * <p>With {@code -Dvarve.requests.one-way}, each row goes by only one of the four ways.
  */
 @Tag("proof")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -133,6 +136,8 @@ class RightsTest {
             return node + (tls == null ? "" : " with TLS");
         }
     }
+
+    private record Port(Way way, boolean isRedis) {}
 
     private final List<Way> ways = new ArrayList<>();
     private final Map<User, String> secrets = new EnumMap<>(User.class);
@@ -257,25 +262,26 @@ class RightsTest {
     void everyRequestNeedsItsRightAndShowsNothingElse(User user) throws IOException {
         String secret = secret(user);
         String before = outside();
-        for (Way way : ways) {
-            Map<Boolean, Wire> open = new HashMap<>();
-            for (Row row : Requests.part(ways.indexOf(way))) {
-                boolean namesKeys = row.has("$key") || row.has("$prefix");
-                for (Input input : namesKeys && user != User.ADMIN ? INPUTS : List.of(FOREIGN)) {
-                    Wire wire = open.remove(row.isRedis());
-                    wire = wire != null
-                            ? wire
-                            : row.isRedis() ? login(way, secret) : nodes.connect(way.node, false, way.tls);
-                    if (send(user, secret, way, row, input, wire)) {
-                        open.put(row.isRedis(), wire);
-                    } else {
-                        wire.close();
-                    }
+        Map<Port, Wire> open = new HashMap<>();
+        for (Sending sending : Requests.sendings(ways.size())) {
+            Row row = sending.row().withSmallOffset();
+            Way way = ways.get(sending.way());
+            Port port = new Port(way, row.isRedis());
+            boolean namesKeys = row.has("$key") || row.has("$prefix");
+            for (Input input : namesKeys && user != User.ADMIN ? INPUTS : List.of(FOREIGN)) {
+                Wire wire = open.remove(port);
+                wire = wire != null
+                        ? wire
+                        : row.isRedis() ? login(way, secret) : nodes.connect(way.node, false, way.tls);
+                if (send(user, secret, way, row, input, wire)) {
+                    open.put(port, wire);
+                } else {
+                    wire.close();
                 }
             }
-            for (Wire wire : open.values()) {
-                wire.close();
-            }
+        }
+        for (Wire wire : open.values()) {
+            wire.close();
         }
         if (user != User.ADMIN) {
             assertThat(outside()).isEqualTo(before).contains(PLANTED);
@@ -398,9 +404,13 @@ class RightsTest {
     @ParameterizedTest
     @EnumSource(names = {"DISABLED", "REMOVED"})
     void anOpenConnectionLosesItsRightsAtOnce(User user) throws IOException {
+        List<Sending> sendings = Requests.sendings(ways.size());
         for (Way way : ways) {
             String secret = secret(user);
-            List<Row> rows = Requests.part(ways.indexOf(way));
+            List<Row> rows = sendings.stream()
+                    .filter(sending -> ways.get(sending.way()).equals(way))
+                    .map(Sending::row)
+                    .toList();
             List<Wire> wires = new ArrayList<>();
             for (Row row : rows) {
                 wires.add(row.isRedis() ? login(way, secret) : nodes.connect(way.node, false, way.tls));

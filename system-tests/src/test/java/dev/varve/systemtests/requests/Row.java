@@ -41,6 +41,7 @@ record Row(Need need, String line, @Nullable String body) {
             """;
 
     private static final Pattern GROUP = Pattern.compile("(.*)<(.*)>(.*)");
+    private static final Pattern OFFSET = Pattern.compile("^((?:setbit|setrange) \\S+) \\d+");
 
     /** The right that a request needs. {@code READ} and {@code WRITE} are about the keys that it names. */
     enum Need {
@@ -90,6 +91,18 @@ record Row(Need need, String line, @Nullable String body) {
     /** Returns whether the command needs the {@link #LIBRARY}. */
     boolean callsFunction() {
         return isFor("fcall") || isFor("fcall_ro");
+    }
+
+    /** Returns this row without an offset that makes a value of megabytes. Each later row would copy that value. */
+    Row withSmallOffset() {
+        return new Row(need, OFFSET.matcher(line).replaceFirst("$1 200"), body);
+    }
+
+    /** Returns whether the request undoes earlier rows, whose effects could mislead a test of later ones. */
+    boolean cleansUp() {
+        return line.startsWith("DELETE ")
+                || List.of("del", "flushall", "readwrite", "client tracking off").stream()
+                        .anyMatch(this::isFor);
     }
 
     /** Returns whether the command cannot be queued in a transaction. */

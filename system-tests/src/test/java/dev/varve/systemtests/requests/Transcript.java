@@ -42,9 +42,6 @@ final class Transcript implements AutoCloseable {
     private static final List<String> RANDOM =
             List.of("randomkey", "hrandfield", "srandmember", "spop", "zrandmember", "client list", "sentinel");
 
-    /** These offsets make values of megabytes, which only cost time here. */
-    private static final Pattern OFFSET = Pattern.compile("^((?:setbit|setrange) \\S+) \\d+");
-
     private final Nodes nodes;
     private final String node;
     private final String secret;
@@ -67,7 +64,7 @@ final class Transcript implements AutoCloseable {
 
     /** Sends a request in each of its forms. */
     void add(Row given, Input input) throws IOException {
-        Row row = new Row(given.need(), OFFSET.matcher(given.line()).replaceFirst("$1 200"), given.body());
+        Row row = given.withSmallOffset();
         Wire wire = wire(row.isRedis());
         Answer alone = wire.call(row, input, secret);
         note(row, input, "alone", alone);

@@ -5,6 +5,9 @@
  *
  * <p>With {@code -Dvarve.requests.shards} they run on a cluster with shards, whose boundaries lie inside their keys.
  * {@code -Dvarve.rows.only=REGEX} takes the rows that begin with a match.
+ *
+ * <p>{@code -Dvarve.requests.split=N} divides the rows between a run with shards and one without: the first gets one in
+ * N. Both runs need the same {@code -Dvarve.sample}, and both get the few rows that clean up.
  */
 @NullMarked
 package dev.varve.systemtests.requests;
