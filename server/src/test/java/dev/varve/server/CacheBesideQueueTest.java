@@ -3,6 +3,7 @@ package dev.varve.server;
 import static dev.varve.server.QuotaClient.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.storage.StoreOptions;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -25,6 +26,9 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * A cache takes ten times its limit in writes, beside a queue. {@code -Dvarve.cache.mib=200} is the long form, with
  * 2 GiB of writes.
+ *
+ * <p>{@code -Dvarve.cache.divisor=N} divides the memory and the segments of the stores by N. With 4 and a limit of
+ * 50 MiB, the data exceed these as far as in the long form.
  */
 @Tag("proof")
 @Timeout(1800)
@@ -32,7 +36,11 @@ class CacheBesideQueueTest {
 
     private static final long LIMIT = (long) MIB * Integer.getInteger("varve.cache.mib", 16);
     private static final long WRITTEN = LIMIT * 2048 / 200;
-    private static final int VALUE_BYTES_MAX = 16_000;
+    private static final int DIVISOR = Integer.getInteger("varve.cache.divisor", 1);
+
+    /** A divided long form still has over 10,000 keys, so that their count is an estimate. */
+    private static final int VALUE_BYTES_MAX = DIVISOR == 1 ? 16_000 : 32_000 / DIVISOR;
+
     private static final int OLD_JOBS = 1000;
 
     private final AtomicLong written = new AtomicLong();
@@ -41,19 +49,29 @@ class CacheBesideQueueTest {
     @Test
     void onOneServer(@TempDir Path directory) throws Exception {
         try (VarveServer server =
-                VarveServer.start(QuotaClient.options(directory).build())) {
+                VarveServer.start(divided(QuotaClient.options(directory)).build())) {
             prove("one server", List.of(server, server, server), () -> {});
         }
     }
 
     @Test
     void onShardsThatSplitAndMove(@TempDir Path directory) throws Exception {
-        try (ShardedCluster cluster = ShardedCluster.start(directory, 4, "cache/5", "cache/a")) {
+        try (ShardedCluster cluster =
+                new ShardedCluster(directory, 4, CacheBesideQueueTest::divided).startSharded("cache/5", "cache/a")) {
             prove("shards", Stream.of("a", "b", "c").map(cluster::server).toList(), () -> {
                 int child = cluster.split("cache/d"); // It also has the queue.
                 cluster.move(child, cluster.leader(child), cluster.without(child));
             });
         }
+    }
+
+    private static ServerOptions.Builder divided(ServerOptions.Builder builder) {
+        StoreOptions whole = builder.build().store();
+        return builder.store(whole.withMemtableBytes(whole.memtableBytes() / DIVISOR)
+                .withCacheBytes(whole.cacheBytes() / DIVISOR)
+                .withMaxPendingBytes(whole.maxPendingBytes() / DIVISOR)
+                .withSegmentBytes(whole.segmentBytes() / DIVISOR)
+                .withCheckpoint(whole.checkpointBytes() / DIVISOR, whole.checkpointRecords() / DIVISOR));
     }
 
     private void prove(String name, List<VarveServer> nodes, Runnable halfway) throws Exception {

@@ -20,12 +20,16 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * An import of an RDB file needs less heap than its largest collection, which is half of the file. With {@code
  * -Dvarve.rdb.mebibytes=2048} that hash has 1 GiB, and the heap 256 MiB.
+ *
+ * <p>{@code -Dvarve.rdb.server.mebibytes} sets the heap of the server, which is otherwise 512 MiB. So the values 512
+ * and 128 give a quarter of that long form, with the same ratios.
  */
 @Tag("proof")
 class LargeSnapshotTest {
 
     private static final int MEBIBYTES = Integer.getInteger("varve.rdb.mebibytes", 72);
     private static final int HEAP_MEBIBYTES = Math.max(32, MEBIBYTES / 8);
+    private static final int SERVER_MEBIBYTES = Integer.getInteger("varve.rdb.server.mebibytes", 512);
 
     /** Requests in flight take memory, too. At the full size this is the default. */
     private static final int PARALLEL = HEAP_MEBIBYTES / 4;
@@ -47,7 +51,7 @@ class LargeSnapshotTest {
     void memoryDoesNotGrowWithACollection() throws Exception {
         Path file = write(directory.resolve("dump.rdb"));
         Path output = directory.resolve("import.log");
-        try (ServerProcess server = new ServerProcess(directory, List.of("-Xmx512m")).start();
+        try (ServerProcess server = new ServerProcess(directory, List.of("-Xmx" + SERVER_MEBIBYTES + "m")).start();
                 VarveClient client = server.client()) {
             List<String> line = List.of("import", file.toString(), "--url", server.url(), "--parallel=" + PARALLEL);
             Process importing = Program.start(Program.command(List.of("-Xmx" + HEAP_MEBIBYTES + "m"), line), output);
