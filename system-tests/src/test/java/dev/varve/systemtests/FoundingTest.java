@@ -29,7 +29,7 @@ class FoundingTest {
     /** Null in an ordinary build, which measures but demands no time. */
     private static final @Nullable Integer COUNT = Integer.getInteger("varve.founding.count");
 
-    private static final Path LAUNCHER = Path.of(System.getProperty("varve.founding.launcher", "../varve"));
+    private static final Path LAUNCHER = Path.of(System.getProperty("varve.founding.launcher", Program.launcher()));
     private static final double SECONDS_MAX = 30;
     private static final String PASSWORD = "temporary";
 

@@ -63,10 +63,22 @@ public final class Program {
         return command;
     }
 
-    /** The launcher itself, which becomes the JVM; it builds the program first if that is not built. */
+    /**
+     * Returns the launcher in the variable {@code VARVE}, or else that of this clone, which builds the program if
+     * needed. A relative path starts at the root of the clone.
+     */
+    static String launcher() {
+        String given = System.getenv().getOrDefault("VARVE", "");
+        return Path.of("..")
+                .resolve(given.isEmpty() ? "varve" : given)
+                .toAbsolutePath()
+                .normalize()
+                .toString();
+    }
+
+    /** Returns the command line of the {@linkplain #launcher() launcher}, which becomes the JVM. */
     static List<String> launcher(List<String> arguments) {
-        List<String> command = new ArrayList<>(
-                List.of(Path.of("..", "varve").toAbsolutePath().normalize().toString()));
+        List<String> command = new ArrayList<>(List.of(launcher()));
         command.addAll(arguments);
         return command;
     }

@@ -51,7 +51,8 @@ class RestartTimeTest {
         double[] older = new double[KILLS];
         double[] newer = new double[KILLS];
         try (ClusterProcesses old = cluster("older", System.getProperty(OLDER));
-                ClusterProcesses present = cluster("newer", System.getProperty("varve.restart.launcher", "../varve"))) {
+                ClusterProcesses present =
+                        cluster("newer", System.getProperty("varve.restart.launcher", Program.launcher()))) {
             fill(old.start());
             fill(present.start());
             for (int kill = 0; kill < KILLS; kill++) {
