@@ -171,7 +171,7 @@ class Trial:
         """Starts a worker whose clock is ahead, once the queue is empty. Returns the jobs that were not done before."""
         if not self.wait(lambda: max(self.seen["accepted"], key=int, default=None) in self.seen["done"]):
             self.seen["wrong"].add("the worker has not reached the last job")
-        elif not self.wait(lambda: not self.missing(), seconds=10 + self.program.lock_seconds):
+        elif not self.wait(lambda: not self.missing(), seconds=10 + self.program.lock_seconds) and not self.stopped:
             waiting = self.missing()
             self.clock = ["faketime", "--exclude-monotonic", "-f", f"+{self.program.redelivery}"]
             self.start("work")
