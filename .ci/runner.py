@@ -124,7 +124,9 @@ def main() -> int:
     say(f"suites, for about {plan.minutes(planned):.0f} minutes: {names(planned)}")
     say(f"passed before, on the present sources: {names(list(filter(passes.is_current, others)))}")
     covered = {name for suite in planned for name in suite.contains.split()}
-    say(f"left out: {names([suite for suite in others if not passes.is_current(suite) and suite.name not in covered])}")
+    stale = [suite for suite in others if not passes.is_current(suite) and suite.name not in covered]
+    say(f"left out, and changed since their last pass: {names(list(filter(passes.paths_changed, stale)))}")
+    say(f"also left out: {names([suite for suite in stale if not passes.paths_changed(suite)])}")
     say(f"seeds and offsets: -Dvarve.sample={sample}. Repeat a suite with: .ci/run --hash {commit} SUITE")
     if options.plan:
         return 0
