@@ -63,6 +63,7 @@ final class JobQueue {
     private final String secret;
     private final Node producers;
     private final Node workers;
+    private final Pace pace;
     private final List<Worker> waiting;
     private final List<Future<Void>> clients = new ArrayList<>();
     private final Deque<Integer> messages = new ConcurrentLinkedDeque<>();
@@ -75,12 +76,13 @@ final class JobQueue {
     private volatile boolean producing = true;
     private volatile boolean working = true;
 
-    JobQueue(String name, String secret, Node producers, Node workers) {
+    JobQueue(String name, String secret, Node producers, Node workers, Pace pace) {
         this.prefix = "jobs/" + name + "/";
         this.channel = prefix + "news";
         this.secret = secret;
         this.producers = producers;
         this.workers = workers;
+        this.pace = pace;
         this.waiting = List.of(
                 new Worker("BLPOP " + prefix + "popped 1"),
                 new Worker("BLMOVE " + prefix + "moved " + prefix + "done LEFT RIGHT 1"),
@@ -152,7 +154,7 @@ final class JobQueue {
             command.addAll(List.of("call-" + ++calls, channel));
             acknowledged.put(
                     calls, jobs(call(redis, command.toArray(String[]::new))).getFirst());
-            Thread.sleep(PAUSE);
+            pace.pause(PAUSE);
         }
     }
 

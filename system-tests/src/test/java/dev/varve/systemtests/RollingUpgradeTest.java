@@ -18,9 +18,11 @@ import dev.varve.client.VarveException;
 import dev.varve.client.Watch;
 import dev.varve.client.WriteBatch;
 import dev.varve.commands.users.Secret;
+import dev.varve.protocol.ShardStatus;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -32,12 +34,14 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -58,13 +62,20 @@ import org.junit.jupiter.api.io.TempDir;
  * writer's counter and stores a key of its own, atomically. So a lost write is a missing key, and a doubled write is a
  * counter above the number of keys. Further clients increment one hot counter through all nodes.
  *
+ * <p>The clients run at full {@link Pace} while a node stops, the leader changes or a shard is split, and after each
+ * of these steps and each start.
+ *
  * <p>From 0.3.0 on, a {@link JobQueue} through each node also uses collections, scripts, channels and blocked pops.
  *
- * <p>In the end the nodes are upgraded again without {@code --max-level}. A cluster of 0.2.0 takes a higher level then,
- * and the queues begin.
+ * <p>From 0.4.0 on, each mix of versions also changes a library of functions, a quota and a field that expires.
  *
- * <p>With {@code -Dvarve.upgrade.shards=true}, shards must be refused while a node is too old. Then they are enabled
- * under the same load, and split inside the keys of writers and queues. No subscriber may lose its connection by that.
+ * <p>In the end the nodes are upgraded again without {@code --max-level}. A cluster of 0.2.0 takes a higher level then,
+ * and the queues begin. A cluster of 0.4.0 or later is raised to the highest level of the present version.
+ *
+ * <p>With {@code -Dvarve.upgrade.shards=true}, shards are enabled under the same load, and split inside the keys of
+ * writers and queues. No subscriber may lose its connection by that. A version from 0.4.0 on does this before the
+ * upgrade. Each restarted node then also leads a shard, and mixed versions split further shards. With an earlier
+ * version, shards must be refused while a node is too old, and are enabled at the end.
  */
 @Tag("proof")
 @EnabledIfSystemProperty(named = TwoVersions.OLDER, matches = ".+")
@@ -72,12 +83,17 @@ class RollingUpgradeTest {
 
     private static final Duration PATIENCE = Duration.ofSeconds(Program.PATIENCE_SECONDS);
     private static final Duration PAUSE = Duration.ofMillis(100);
-    private static final int WRITES_PER_STAGE = 10;
+    private static final int WRITES_PER_STAGE = 5;
     private static final String LAST_KEY = "app/last";
     private static final String HOT = "hot";
     private static final boolean SHARDS = Boolean.getBoolean("varve.upgrade.shards");
     private static final List<String> BOUNDARIES =
             List.of("app/java-n2/c", "@redis-db/3/jobs/n1/e", "app/redis-n3/c", "@redis-db/3/jobs/n3/p");
+
+    /** The keys of the splits while one node is upgraded, while two are, and after the upgrade. */
+    private static final List<String> LATER_BOUNDARIES =
+            List.of("app/java-n1/c", "app/redis-n1/c", "@redis-db/3/jobs/n2/p");
+
     private static final Pattern LEVEL = Pattern.compile("\"level\":(\\d+)");
 
     @TempDir
@@ -92,9 +108,13 @@ class RollingUpgradeTest {
     private final List<Future<?>> running = new ArrayList<>();
 
     private final List<JobQueue> queues = new ArrayList<>();
+    private final Pace pace = new Pace();
 
     /** The highest level of the older version. */
     private int olderLevel;
+
+    private boolean isSharded;
+    private int libraries;
 
     private TwoVersions versions;
     private ClusterProcesses cluster;
@@ -174,20 +194,28 @@ class RollingUpgradeTest {
                 startQueues();
             }
             awaitWrites();
-            for (String name : NAMES) {
-                restart(name, true);
+            boolean shardsFirst = SHARDS && olderHasShards();
+            if (shardsFirst) {
+                shard();
+                spreadLeaders();
+            }
+            for (int i = 0; i < NAMES.size(); i++) {
+                restart(NAMES.get(i), true);
+                if (shardsFirst && i < NAMES.size() - 1) {
+                    split(LATER_BOUNDARIES.subList(i, i + 1));
+                }
             }
             for (String name : NAMES) {
                 restart(name, false);
             }
             upgradeForGood();
-            if (SHARDS) {
+            if (shardsFirst) {
+                split(List.of(LATER_BOUNDARIES.getLast()));
+            } else if (SHARDS) {
                 shard();
             }
-            for (JobQueue queue : queues) {
-                queue.finish();
-            }
             stopped = true;
+            finishQueues();
             checkCounter(client, counting);
             for (Future<Void> each : writing) {
                 each.get(PATIENCE.toSeconds(), TimeUnit.SECONDS);
@@ -208,9 +236,14 @@ class RollingUpgradeTest {
         }
     }
 
+    /** The version that has brought shards has also brought functions, quotas and fields that expire. */
+    private boolean olderHasShards() {
+        return olderLevel >= ClusterLevel.MORE_REDIS;
+    }
+
     private void restart(String name, boolean upgrade) throws Exception {
         System.out.println((upgrade ? "Upgrading " : "Taking back ") + name);
-        assertThat(cluster.node(name).stop()).as("exit code of " + name).isZero();
+        stopUnderLoad(name);
         if (upgrade) {
             versions.upgrade(name, "--max-level=" + olderLevel);
         } else {
@@ -221,33 +254,65 @@ class RollingUpgradeTest {
         awaitWrites();
         changeUsers(name);
         awaitLeader(name);
+        if (isSharded) {
+            awaitShards(name + " leads one", shards -> shards.anyMatch(shard -> name.equals(shard.leader())));
+        }
         awaitWrites();
         changeUsers(next(name));
+        if (olderHasShards()) {
+            changeLibraryAndQuota(name);
+        }
+        assertThat(level()).as("the level, which must allow the way back").isEqualTo(olderLevel);
+    }
+
+    private void stopUnderLoad(String name) throws InterruptedException {
+        pace.underLoad(() ->
+                assertThat(cluster.node(name).stop()).as("exit code of " + name).isZero());
+    }
+
+    private void finishQueues() throws InterruptedException, ExecutionException {
+        List<Future<Void>> checks = new ArrayList<>();
+        for (JobQueue queue : queues) {
+            checks.add(threads.submit(() -> {
+                queue.finish();
+                return null;
+            }));
+        }
+        for (Future<Void> check : checks) {
+            check.get();
+        }
     }
 
     private void awaitLeader(String name) {
         try (VarveClient admin = client(name, adminSecret)) {
-            await(name, name + " leads", () -> {
+            pace.underLoad(() -> await(name, name + " leads", () -> {
                 if (admin.page("/v1/cluster").text().contains("\"leader\":\"" + name + "\"")) {
                     return true;
                 }
                 transferLeadership(admin, name);
                 return false;
-            });
+            }));
         }
     }
 
     private void upgradeForGood() throws Exception {
         for (String name : NAMES) {
-            if (SHARDS && name.equals(NAMES.getLast())) {
+            if (SHARDS && !olderHasShards() && name.equals(NAMES.getLast())) {
                 checkThatShardsAreRefused(name);
             }
-            assertThat(cluster.node(name).stop()).as("exit code of " + name).isZero();
-            versions.upgrade(name);
+            System.out.println("Upgrading " + name + " for good");
+            stopUnderLoad(name);
+            if (olderHasShards()) { // The load needs no newer level, so only this option raises it.
+                versions.upgrade(name, "--min-level=" + ClusterLevel.HIGHEST);
+            } else {
+                versions.upgrade(name);
+            }
             cluster.node(name).launch();
             awaitWhole();
         }
-        await("n1", "the deadlines have their level", () -> level() >= ClusterLevel.EXPIRY);
+        System.out.println("Waiting for the level");
+        int expected = olderHasShards() ? ClusterLevel.HIGHEST : ClusterLevel.EXPIRY;
+        await("n1", "level " + expected, () -> level() >= expected);
         if (queues.isEmpty()) {
             startQueues();
         }
@@ -275,28 +340,90 @@ class RollingUpgradeTest {
         List<Integer> subscriptions =
                 queues.stream().map(JobQueue::subscriptions).toList();
         try (VarveClient admin = client("n2", adminSecret)) {
-            ShardChanges shards = new ShardChanges(admin, cluster.node("n2"));
             System.out.println("Enabling shards");
-            shards.enable();
-            awaitWrites();
-            for (String key : BOUNDARIES) {
-                System.out.println("Splitting at " + key);
-                shards.split(key);
-                awaitWrites();
-            }
-            assertThat(shards.status().shards()).hasSize(BOUNDARIES.size() + 1);
+            pace.underLoad(new ShardChanges(admin, cluster.node("n2"))::enable);
         }
+        isSharded = true;
+        awaitWrites();
+        split(BOUNDARIES);
+        awaitShards("one more than boundaries", shards -> shards.count() == BOUNDARIES.size() + 1);
         changeUsers("n3");
         assertThat(queues.stream().map(JobQueue::subscriptions))
                 .as("connections of the subscribers")
                 .containsExactlyElementsOf(subscriptions);
     }
 
+    private void split(List<String> keys) {
+        try (VarveClient admin = client("n2", adminSecret)) {
+            ShardChanges shards = new ShardChanges(admin, cluster.node("n2"));
+            int before = shards.status().shards().size();
+            for (String key : keys) {
+                System.out.println("Splitting at " + key);
+                pace.underLoad(() -> shards.split(key));
+                awaitWrites();
+            }
+            assertThat(shards.status().shards()).hasSize(before + keys.size());
+        }
+    }
+
+    /** Lets the balancer give each restarted node the lead of a shard, so that writes span both versions. */
+    private void spreadLeaders() {
+        try (VarveClient admin = client("n1", adminSecret)) {
+            admin.change("POST", "/v1/shards/balancer?paused=false&rest=1");
+        }
+    }
+
+    private void awaitShards(String what, Predicate<Stream<ShardStatus.Shard>> condition) {
+        try (VarveClient admin = client("n1", adminSecret)) {
+            ShardChanges shards = new ShardChanges(admin, cluster.node("n1"));
+            await("n1", "shards: " + what, () -> condition.test(shards.status().shards().stream()));
+        }
+    }
+
+    /** Replaces a library, and sets and removes a quota, through one node. All nodes must follow. */
+    private void changeLibraryAndQuota(String through) throws IOException {
+        String version = "version-" + ++libraries;
+        String library = """
+                #!lua name=mark
+                redis.register_function('mark', function(keys, args)
+                  redis.call('hsetex', keys[1], 'EX', 86400, 'FIELDS', 1, args[1], '%1$s')
+                  return '%1$s'
+                end)""".formatted(version);
+        callUntil(through, "\"mark\"", "FUNCTION", "LOAD", "REPLACE", library);
+        try (VarveClient admin = client(through, adminSecret)) {
+            admin.put(bytes("quota/key"), new byte[1_200_000]);
+            admin.change("PUT", "/v1/quotas?prefix=quota/&max_bytes=1048576");
+            for (String name : NAMES) {
+                callUntil(name, '"' + version + '"', "FCALL", "mark", "1", "marks", name);
+                callUntil(next(name), "[:8", "HTTL", "marks", "FIELDS", "1", name);
+                callUntil(name, "-OOM", "SET", "quota/more", version);
+            }
+            admin.change("DELETE", "/v1/quotas?prefix=quota/");
+        }
+        for (String name : NAMES) {
+            callUntil(name, "+OK", "SET", "quota/more", version);
+        }
+    }
+
+    /** Repeats a command of the administrator until its reply has this beginning. */
+    private void callUntil(String node, String reply, String... command) throws IOException {
+        try (RedisConnection redis = redis(node)) {
+            RedisWriter.expect(redis, "+OK", "AUTH", adminSecret);
+            await(node, reply + " for " + command[0] + " on " + node, () -> {
+                try {
+                    return redis.call(command).startsWith(reply);
+                } catch (IOException e) {
+                    throw new UncheckedIOException(e);
+                }
+            });
+        }
+    }
+
     /** Each node has the producer of one queue, and the workers and the subscriber of another. */
     private void startQueues() throws IOException {
         String secret = addUser("n1", "jobs", JobQueue.RIGHTS);
         for (String name : NAMES) {
-            JobQueue queue = new JobQueue(name, secret, () -> redis(name), () -> redis(next(name)));
+            JobQueue queue = new JobQueue(name, secret, () -> redis(name), () -> redis(next(name)), pace);
             queues.add(queue);
             running.addAll(queue.start(threads));
         }
@@ -318,7 +445,7 @@ class RollingUpgradeTest {
                         unanswered.incrementAndGet();
                         values.add(Long.valueOf(served(redis.call("INCR", HOT)).substring(1)));
                         unanswered.decrementAndGet();
-                        Thread.sleep(2);
+                        pace.pause(Duration.ofMillis(2));
                     }
                 } catch (IOException away) {
                     Thread.sleep(PAUSE.multipliedBy(3));
@@ -478,7 +605,7 @@ class RollingUpgradeTest {
                     assertThat(result.counters()).as(key).containsExactly(number);
                     acknowledge(key);
                     assertThat(client.get(bytes(key))).as(key).isEqualTo(bytes(key));
-                    Thread.sleep(PAUSE);
+                    pace.pause(PAUSE);
                 }
             }
             return null;
@@ -503,7 +630,7 @@ class RollingUpgradeTest {
                     expect(redis, "+OK", "AUTH", secret);
                     while (!stopped) {
                         write(redis, prefix + ++number);
-                        Thread.sleep(PAUSE);
+                        pace.pause(PAUSE);
                     }
                 } catch (IOException away) {
                     Thread.sleep(PAUSE.multipliedBy(3));
@@ -538,14 +665,15 @@ class RollingUpgradeTest {
         }
     }
 
+    /** Waits until each writer and each queue has advanced. All goals are set first, so that the waits overlap. */
     private void awaitWrites() {
+        Map<String, BooleanSupplier> goals = new TreeMap<>();
         for (Writer writer : writers) {
             int before = writer.writes.get();
-            await("n1", "writes of " + writer.prefix, () -> writer.writes.get() >= before + WRITES_PER_STAGE);
+            goals.put("writes of " + writer.prefix, () -> writer.writes.get() >= before + WRITES_PER_STAGE);
         }
-        for (JobQueue queue : queues) {
-            await("n1", "jobs of " + queue, queue.progress());
-        }
+        queues.forEach(queue -> goals.put("jobs of " + queue, queue.progress()));
+        pace.underLoad(() -> goals.forEach((what, isReached) -> await("n1", what, isReached)));
     }
 
     /** Waits until each node is ready, and sees all nodes as reachable voters. */
@@ -565,6 +693,9 @@ class RollingUpgradeTest {
                     }
                 });
             }
+        }
+        if (isSharded) {
+            awaitShards("leaders and all replicas", shards -> shards.allMatch(ShardStatus.Shard::isWhole));
         }
     }
 

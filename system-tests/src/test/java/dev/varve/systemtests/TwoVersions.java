@@ -39,7 +39,7 @@ record TwoVersions(Path directory) implements ClusterProcesses.Starter {
                         + arguments.size() + "}\"; fi",
                 mark(name).toString(),
                 System.getProperty(OLDER),
-                String.join(" ", jvmOptions)));
+                String.join(" ", jvmOptions) + " -Dvarve.warm-up=false")); // The present version gets none either.
         command.addAll(Program.command(jvmOptions, arguments));
         return command;
     }
