@@ -1,15 +1,12 @@
 package dev.varve.systemtests;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
+import static dev.varve.systemtests.ReleasedLists.released;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.testkit.network.FreePort;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.InputStreamReader;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.net.URI;
@@ -22,14 +19,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.spi.ToolProvider;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -44,7 +36,8 @@ import org.junit.jupiter.params.provider.FieldSource;
 
 /**
  * What the released versions offered to programs and dashboards is still there. The lists are in {@code released}; a
- * line may never be taken out of them. A test of module {@code cli} does the same for commands and options.
+ * line may never be taken out of them. A test of module {@code cli} does the same for commands and options, and
+ * {@link ReleasedShardsInterfaceTest} for what needs shards.
  *
  * <p>A program that takes every public record apart, and switches over every sealed type and enum, must still compile.
  */
@@ -52,20 +45,7 @@ import org.junit.jupiter.params.provider.FieldSource;
 class ReleasedInterfaceTest {
 
     /** The versions that have a folder with what they added. */
-    static final List<String> VERSIONS = List.of("0.2.0", "0.3.0");
-
-    /** A word of a Redis command; single quotes hold one with spaces. */
-    private static final Pattern WORD = Pattern.compile("'([^']*)'|\\S+");
-
-    private static final Pattern HEADER = Pattern.compile("([A-Za-z-]+): (.*)");
-    private static final Pattern LABEL = Pattern.compile("(\\w+)=\"");
-
-    /** What later requests take from the body of an answer, by the name of the variable. */
-    private static final Map<String, Pattern> IN_BODY = Map.of(
-            "id", Pattern.compile("\"id\":\"(\\w+)\",\"secret\""),
-            "hold", Pattern.compile("\"id\":\"(\\w+)\",\"revision\""),
-            "file", Pattern.compile("\"files\":\\[\\{\"name\":\"([^\"]+)"),
-            "next", Pattern.compile("\"next\":\"([^\"]+)"));
+    static final List<String> VERSIONS = List.of("0.2.0", "0.3.0", "0.4.0");
 
     private static ServerProcess server;
     private static int redisPort;
@@ -98,16 +78,6 @@ class ReleasedInterfaceTest {
     @AfterAll
     static void stop() {
         server.close();
-    }
-
-    private static List<String> released(String list) throws IOException {
-        try (InputStream lines =
-                Objects.requireNonNull(ReleasedInterfaceTest.class.getResourceAsStream("/released/" + list))) {
-            return new String(lines.readAllBytes(), UTF_8)
-                    .lines()
-                    .filter(line -> !line.startsWith("#"))
-                    .toList();
-        }
     }
 
     @Test
@@ -173,20 +143,17 @@ class ReleasedInterfaceTest {
     @Test
     @Order(1) // The first key with a deadline hides a metric for ten seconds.
     void metricsHaveTheirNamesTypesAndLabels() throws Exception {
-        http.send( // The metrics of backups need a report.
-                request(
-                        "PUT /v1/backup/status | {\"backup\":\"2020-01-02T02:00:00Z\",\"archive\":\"2020-01-02T10:00:00Z\"}"),
-                BodyHandlers.discarding());
+        ReleasedLists.checkRequests(http, server, "before-metrics.txt", () -> {});
         try (VarveClient client = server.client()) {
             server.await(
                     "the keys with a deadline are counted",
                     Duration.ofMillis(100),
                     () -> client.page("/metrics").text().contains("\nvarve_keys_with_deadline "));
+            String page = client.page("/metrics").text();
+            client.change("DELETE", "/v1/quotas?prefix=metrics/");
+            client.change("DELETE", "/v1/backup/status?repository=/metrics");
+            ReleasedLists.checkMetrics(page, "metrics.txt");
         }
-        Set<String> present = metrics(send("GET", server.url() + "/metrics").body());
-        assertThat(released("metrics.txt").stream().filter(line -> !present.contains(line)))
-                .as("no longer offered")
-                .isEmpty();
     }
 
     @ParameterizedTest
@@ -199,75 +166,13 @@ class ReleasedInterfaceTest {
     @ParameterizedTest
     @FieldSource("VERSIONS")
     void requestsGetTheAnswersThatTheyGot(String version) throws Exception {
-        Map<String, String> variables = new HashMap<>();
-        for (String line : released(version + "/http.txt")) {
-            String[] sides = line.split(" => ", -1);
-            String request = sides[0];
-            for (Map.Entry<String, String> variable : variables.entrySet()) {
-                request = request.replace("$" + variable.getKey(), variable.getValue());
-            }
-            HttpResponse<InputStream> answer = http.send(request(request), BodyHandlers.ofInputStream());
-            String body;
-            try (BufferedReader reader = new BufferedReader(new InputStreamReader(answer.body(), UTF_8))) {
-                body = request.contains("/v1/watch") ? reader.readLine() : reader.readAllAsString();
-            }
-            List<String> expected = List.of(sides[1].split(" \\| ", -1));
-            assertThat(answer.statusCode()).as("%s%n%s", line, body).hasToString(expected.getFirst());
-            for (String part : expected.subList(1, expected.size())) {
-                Matcher header = HEADER.matcher(part);
-                if (header.matches()) {
-                    assertThat(answer.headers().firstValue(header.group(1)).orElse(null))
-                            .as(line)
-                            .matches(glob(header.group(2)));
-                } else {
-                    assertThat(body).as(line).matches(glob(part));
-                }
-            }
-            for (String name : List.of("ETag", "Varve-Revision")) {
-                answer.headers().firstValue(name).ifPresent(value -> variables.put(name, value));
-            }
-            for (Map.Entry<String, Pattern> variable : IN_BODY.entrySet()) {
-                variable.getValue()
-                        .matcher(body)
-                        .results()
-                        .forEach(found -> variables.put(variable.getKey(), found.group(1)));
-            }
-        }
-    }
-
-    private static HttpRequest request(String text) {
-        List<String> parts = List.of(text.split(" \\| ", -1));
-        String[] route = parts.getFirst().replace("\"", "").split(" ", -1); // An ETag without quotes is a revision.
-        HttpRequest.Builder request =
-                HttpRequest.newBuilder(URI.create(server.url() + route[1])).method(route[0], BodyPublishers.noBody());
-        for (String part : parts.subList(1, parts.size())) {
-            Matcher header = HEADER.matcher(part);
-            if (header.matches()) {
-                request.header(header.group(1), header.group(2));
-            } else {
-                request.method(route[0], BodyPublishers.ofString(part));
-            }
-        }
-        return request.build();
+        ReleasedLists.checkRequests(http, server, version + "/http.txt", () -> {});
     }
 
     @ParameterizedTest
     @FieldSource("VERSIONS")
     void redisCommandsGetTheRepliesThatTheyGot(String version) throws IOException {
-        try (RedisConnection redis = new RedisConnection(redisPort)) {
-            for (String line : released(version + "/redis.txt")) {
-                String[] sides = line.split(" => ", -1);
-                String[] words = WORD.matcher(sides[0])
-                        .results()
-                        .map(word -> Objects.requireNonNullElse(word.group(1), word.group()))
-                        .toArray(String[]::new);
-                assertThat(redis.call(words)).as(line).matches(glob(sides[1]));
-            }
-        }
-    }
-
-    private static Pattern glob(String text) {
-        return Pattern.compile(Pattern.quote(text).replace("*", "\\E.*?\\Q"), Pattern.DOTALL);
+        ReleasedLists.checkCommands(redisPort, version + "/redis.txt");
     }
 
     private void headersMeanWhatTheyMeant(String url) throws Exception {
@@ -293,21 +198,6 @@ class ReleasedInterfaceTest {
         assertThat(send("GET", url + "/read?key=a", "Accept", "application/json")
                         .body())
                 .isEqualToIgnoringWhitespace("{\"value\":\"\"}");
-    }
-
-    /** Returns {@code NAME TYPE} for each metric, and {@code NAME{LABEL}} for each of its labels. */
-    private static Set<String> metrics(String page) {
-        Set<String> names = new TreeSet<>();
-        for (String line : page.lines().toList()) {
-            if (line.startsWith("# TYPE ")) {
-                names.add(line.substring("# TYPE ".length()));
-            } else if (!line.startsWith("#")) {
-                LABEL.matcher(line)
-                        .results()
-                        .forEach(label -> names.add(line.substring(0, line.indexOf('{') + 1) + label.group(1) + "}"));
-            }
-        }
-        return names;
     }
 
     private HttpResponse<String> send(String method, String url, String... headers)
