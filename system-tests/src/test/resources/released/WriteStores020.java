@@ -108,6 +108,11 @@ class WriteStores020 {
     /** Lets a later version add to the lists when all writers have ended. */
     void completeLists() throws Exception {}
 
+    /** Lets a later version give the servers more options. */
+    List<String> furtherOptions() {
+        return List.of();
+    }
+
     void start(Path directory) throws IOException, InterruptedException {
         processes.clear();
         for (int i = 0; i < nodes.size(); i++) {
@@ -115,6 +120,7 @@ class WriteStores020 {
             command.add("--data=" + directory.resolve(nodes.get(i)).resolve("data"));
             command.add("--http=127.0.0.1:" + (port + i));
             command.add("--resp=127.0.0.1:" + redisPort(i));
+            command.addAll(furtherOptions());
             if (nodes.size() > 1) {
                 command.addAll(List.of("--node-id=" + nodes.get(i), "--raft=127.0.0.1:" + (port + 3 + i)));
                 command.add("--peers=n1=127.0.0.1:%d,n2=127.0.0.1:%d,n3=127.0.0.1:%d"
@@ -122,7 +128,7 @@ class WriteStores020 {
                 command.addAll(i == 0 ? List.of("--bootstrap") : List.of());
             }
             ProcessBuilder process = new ProcessBuilder(command).inheritIO();
-            process.environment().put("VARVE_JAVA_OPTS", "-Xmx160m -XX:TieredStopAtLevel=1");
+            process.environment().put("VARVE_JAVA_OPTS", "-Xmx160m -XX:TieredStopAtLevel=1 -Dvarve.warm-up=false");
             processes.add(process.start());
         }
         for (int i = 0; i < nodes.size(); i++) {
@@ -415,11 +421,11 @@ class WriteStores020 {
         lists.keys.put(hex(key), List.of(text(value)));
     }
 
-    private static String hex(String key) {
+    static String hex(String key) {
         return StoreArchive.hex(key.getBytes(UTF_8));
     }
 
-    private static String text(String value) {
+    static String text(String value) {
         return value == null ? "none" : StoreArchive.text(value.getBytes(UTF_8));
     }
 

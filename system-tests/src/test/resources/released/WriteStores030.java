@@ -34,14 +34,14 @@ import java.util.regex.Pattern;
  * key      only in repository.zip: the key of the encryption
  * </pre>
  */
-final class WriteStores030 extends WriteStores020 {
+class WriteStores030 extends WriteStores020 {
 
     private static final Pattern ARCHIVED = Pattern.compile("\"archive\":\"([^\"]+)\"");
 
     private final int referencePort;
     private final List<Journal> journals = new ArrayList<>();
 
-    private WriteStores030(String varve, int port, List<String> nodes) {
+    WriteStores030(String varve, int port, List<String> nodes) {
         super(varve, port, nodes);
         this.referencePort = port + 3 * nodes.size();
     }
@@ -71,7 +71,7 @@ final class WriteStores030 extends WriteStores020 {
         List<Callable<Void>> writers = new ArrayList<>();
         for (Journal journal : added) {
             journals.add(journal);
-            journal.write(RedisWrites030.first(journal.prefix, journal.large));
+            journal.write(firstWrites(journal.prefix, journal.large));
             journal.noteDeadlines();
             journal.writeRounds(2);
             if (last) {
@@ -79,6 +79,11 @@ final class WriteStores030 extends WriteStores020 {
             }
         }
         return writers;
+    }
+
+    /** Returns the commands that create the keys of a journal. */
+    List<String[]> firstWrites(String prefix, boolean large) {
+        return RedisWrites030.first(prefix, large);
     }
 
     /** These collections end before the strings, for which the tests wait. */
@@ -111,7 +116,7 @@ final class WriteStores030 extends WriteStores020 {
     }
 
     /** The backup has the first phase, and only the log archive has the two others. */
-    private void writeRepository(Path archive) throws Exception {
+    void writeRepository(Path archive) throws Exception {
         Path directory = Files.createTempDirectory("varve-released");
         String key = new String(new ProcessBuilder(varve, "secret").start().getInputStream().readAllBytes(), ISO_8859_1);
         Path keyFile = Files.createTempFile(
@@ -154,11 +159,16 @@ final class WriteStores030 extends WriteStores020 {
         lists.pack(archive, directory);
     }
 
-    private void noteMoment(Process backup) throws Exception {
-        String revision = send(0, admin, "", "GET", "/v1/key?key=first/late", "")
+    /** Returns a revision that no write so far exceeds. */
+    String newestRevision() throws Exception {
+        return send(0, admin, "", "GET", "/v1/key?key=first/late", "")
                 .headers()
                 .firstValue("Varve-Revision")
                 .orElseThrow();
+    }
+
+    private void noteMoment(Process backup) throws Exception {
+        String revision = newestRevision();
         lists.clear("moment");
         lists.add("moment", revision + " " + Instant.now());
         completeLists();
@@ -178,7 +188,7 @@ final class WriteStores030 extends WriteStores020 {
         }
     }
 
-    private RedisConnection connect(int node) throws IOException {
+    RedisConnection connect(int node) throws IOException {
         RedisConnection redis = new RedisConnection(redisPort(node));
         call(redis, "AUTH", admin);
         return redis;

@@ -141,6 +141,16 @@ record ReleasedArchive(Path directory) {
         return Files.exists(directory.resolve("redis"));
     }
 
+    /** True for the servers of 0.4.0 and later, which have the {@link ReleasedAdditions} and a {@link ReleasedMove}. */
+    boolean hasAdditions() {
+        return Files.exists(directory.resolve("fields"));
+    }
+
+    /** Returns the secret of an administrator. */
+    String admin() throws IOException {
+        return list("admin", " ").getFirst()[0];
+    }
+
     /**
      * Checks that a server has the listed Redis keys, and no others with their prefix.
      *

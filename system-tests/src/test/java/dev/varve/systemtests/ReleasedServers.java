@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 
 /** Checks servers that run on the data of a {@link ReleasedArchive} of version 0.2.0 or later. */
 final class ReleasedServers {
@@ -36,19 +37,34 @@ final class ReleasedServers {
     static void checkTwice(Path home, ReleasedArchive archive) throws Exception {
         int redisPort = FreePort.find();
         for (boolean again : new boolean[] {false, true}) {
-            try (ServerProcess server = new ServerProcess(
-                    home,
-                    List.of("-Xmx160m", "-XX:TieredStopAtLevel=1"),
-                    "--memory=40MiB",
-                    "--resp=127.0.0.1:" + redisPort)) {
+            try (ServerProcess server = server(home, redisPort)) {
                 check(server.start(), redisPort, archive, again);
             }
         }
     }
 
+    /** Returns a server for the folder {@code data} of a directory. It is not started yet. */
+    static ServerProcess server(Path home, int redisPort) throws IOException {
+        return new ServerProcess(
+                home,
+                List.of("-Xmx160m", "-XX:TieredStopAtLevel=1"),
+                "--memory=40MiB",
+                "--resp=127.0.0.1:" + redisPort);
+    }
+
+    /** Returns nodes for the folders of a directory, with the given Redis ports. They are not started yet. */
+    static ClusterProcesses cluster(Path directory, Map<String, Integer> redisPorts) throws IOException {
+        ClusterProcesses.Starter withRedis = (name, jvmOptions, arguments) -> Program.command(
+                jvmOptions,
+                Stream.concat(arguments.stream(), Stream.of("--resp=127.0.0.1:" + redisPorts.get(name)))
+                        .toList());
+        List<String> names = redisPorts.keySet().stream().sorted().toList();
+        return new ClusterProcesses(directory, names, List.of("--memory=40MiB"), (from, to, port) -> port, withRedis);
+    }
+
     /** Checks one server through its ports, and writes something new. */
     static void check(ServerProcess server, int redisPort, ReleasedArchive archive, boolean again) throws Exception {
-        String admin = archive.list("admin", " ").getFirst()[0];
+        String admin = archive.admin();
         try (VarveClient client = VarveClient.connect(
                         server.url(), ClientOptions.defaults().withSecret(admin));
                 HttpClient http = HttpClient.newBuilder()
@@ -76,6 +92,9 @@ final class ReleasedServers {
                 if (!again) {
                     changeCollections(redis, archive);
                 }
+            }
+            if (archive.hasAdditions()) {
+                ReleasedAdditions.check(server, client, redis, archive);
             }
             String added = new String(NEW, ISO_8859_1);
             assertThat(redis.call("SETRANGE", added, "0", added)).isEqualTo(":" + NEW.length); // Needs level 3.

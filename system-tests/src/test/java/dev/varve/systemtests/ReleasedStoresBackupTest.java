@@ -35,11 +35,11 @@ import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * The backup before an upgrade: stores of released versions, whose processes were killed under load, are backed up,
@@ -61,7 +61,9 @@ class ReleasedStoresBackupTest {
         "0.2.0/server, server/data",
         "0.2.0/cluster, n1/data n2/data n3/data",
         "0.3.0/server, server/data",
-        "0.3.0/cluster, n1/data n2/data n3/data"
+        "0.3.0/cluster, n1/data n2/data n3/data",
+        "0.4.0/server, server/data",
+        "0.4.0/cluster, n1/data n2/data n3/data"
     })
     void aStoppedStoreIsBackedUpStaysUnchangedAndRestoresWhole(String name, String stores) throws Exception {
         ReleasedArchive archive = ReleasedArchive.unpack(name, directory.resolve("released"));
@@ -93,9 +95,10 @@ class ReleasedStoresBackupTest {
         }
     }
 
-    @Test
-    void theStoreOfAProgramOf030IsBackedUpWithItsDataAtRest() throws Exception {
-        ReleasedArchive archive = ReleasedArchive.unpack("0.3.0/embedded", directory.resolve("released"));
+    @ParameterizedTest
+    @ValueSource(strings = {"0.3.0", "0.4.0"})
+    void theStoreOfAProgramIsBackedUpWithItsDataAtRest(String version) throws Exception {
+        ReleasedArchive archive = ReleasedArchive.unpack(version + "/embedded", directory.resolve("released"));
         Restored restored = backUpAndRestore(archive.directory().resolve("embedded"), directory.resolve("work"));
         try (Store store = Store.open(restored.data, StoreOptions.defaults(), restored.environment)) {
             archive.checkContents(store, false);

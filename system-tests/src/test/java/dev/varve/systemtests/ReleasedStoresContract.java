@@ -18,7 +18,6 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -63,17 +62,15 @@ abstract class ReleasedStoresContract {
     void theStoresOfAClusterAreWhole() throws Exception {
         ReleasedArchive archive = ReleasedArchive.unpack(version + "/cluster", directory);
         Map<String, Integer> redisPorts = Map.of("n1", FreePort.find(), "n2", FreePort.find(), "n3", FreePort.find());
-        ClusterProcesses.Starter withRedis = (name, jvmOptions, arguments) -> Program.command(
-                jvmOptions,
-                Stream.concat(arguments.stream(), Stream.of("--resp=127.0.0.1:" + redisPorts.get(name)))
-                        .toList());
-        try (ClusterProcesses cluster = new ClusterProcesses(
-                directory, ClusterProcesses.NAMES, List.of("--memory=40MiB"), (from, to, port) -> port, withRedis)) {
+        try (ClusterProcesses cluster = ReleasedServers.cluster(directory, redisPorts)) {
             for (boolean again : new boolean[] {false, true}) {
                 cluster.start();
                 for (String name : cluster.names()) {
                     ReleasedServers.check(
                             cluster.node(name), Objects.requireNonNull(redisPorts.get(name)), archive, again);
+                }
+                if (again && archive.hasAdditions()) {
+                    ReleasedMove.finish(cluster.node("n2"), Objects.requireNonNull(redisPorts.get("n2")), archive);
                 }
                 cluster.names().forEach(name -> cluster.node(name).kill());
             }

@@ -31,7 +31,6 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
@@ -72,7 +71,7 @@ class ReleasedStoresShardsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {FIRST_VERSION, "0.2.0", "0.3.0"})
+    @ValueSource(strings = {FIRST_VERSION, "0.2.0", "0.3.0", "0.4.0"})
     void aReleasedClusterBecomesShardedUnderLoad(String version) throws Exception {
         ReleasedArchive archive = ReleasedArchive.unpack(version + "/cluster", directory);
         boolean isFirst = version.equals(FIRST_VERSION);
@@ -118,11 +117,7 @@ class ReleasedStoresShardsTest {
                 Files.move(store, Files.createDirectory(directory.resolve(name)).resolve("data"));
             }
         }
-        ClusterProcesses.Starter withRedis = (name, jvmOptions, arguments) -> Program.command(
-                jvmOptions,
-                Stream.concat(arguments.stream(), Stream.of("--resp=127.0.0.1:" + redisPorts.get(name)))
-                        .toList());
-        return new ClusterProcesses(directory, NAMES, List.of("--memory=40MiB"), (from, to, port) -> port, withRedis);
+        return ReleasedServers.cluster(directory, redisPorts);
     }
 
     private void check(ClusterProcesses cluster, String name, ReleasedArchive archive, boolean isFirst, boolean again)
