@@ -39,13 +39,9 @@ final class ReleasedLists {
             "id", Pattern.compile("\"id\":\"(\\w+)\",\"secret\""),
             "hold", Pattern.compile("\"id\":\"(\\w+)\",\"revision\""),
             "file", Pattern.compile("\"files\":\\[\\{\"name\":\"([^\"]+)"),
+            "source", Pattern.compile("\"node\":\"(\\w+)\",\"state\":\"follower\""),
+            "spare", Pattern.compile("\"id\":\"(\\w+)\",\"answers\":true,\"replicas\":0"),
             "next", Pattern.compile("\"next\":\"([^\"]+)"));
-
-    /** What a test does between two requests. */
-    @FunctionalInterface
-    interface Step {
-        void run() throws IOException;
-    }
 
     private ReleasedLists() {}
 
@@ -60,7 +56,7 @@ final class ReleasedLists {
     }
 
     /** Sends the requests of a list, whose format {@code 0.2.0/http.txt} describes, and compares the answers. */
-    static void checkRequests(HttpClient http, ServerProcess server, String list, Step afterEach)
+    static void checkRequests(HttpClient http, ServerProcess server, String list, Runnable afterEach)
             throws IOException, InterruptedException {
         Map<String, String> variables = new HashMap<>();
         for (String line : released(list)) {

@@ -1,7 +1,5 @@
 package dev.varve.systemtests;
 
-import static dev.varve.systemtests.ClusterProcesses.NAMES;
-
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardStatus;
@@ -24,6 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(300)
 class ReleasedShardsInterfaceTest {
 
+    /** One node gets no replica, and can be the target of a move. */
     private static final List<String> FOUR = List.of("n1", "n2", "n3", "n4");
 
     @Test
@@ -42,18 +41,12 @@ class ReleasedShardsInterfaceTest {
                         .build()) {
             ServerProcess node = cluster.node("n1");
             ShardChanges shards = new ShardChanges(client, node);
-            for (String name : NAMES) {
-                cluster.node(name).launch();
-            }
-            NAMES.forEach(name -> cluster.node(name).awaitReady());
-            cluster.awaitWhole();
-            ReleasedLists.checkRequests(http, node, "0.4.0/shards-http.txt", () -> {
-                node.await("the shards are idle", Duration.ofMillis(50), () -> isIdle(shards.status()));
-                if (!cluster.node("n4").isAlive() && !shards.status().shards().isEmpty()) {
-                    cluster.node("n4").start(); // Only now, so that it has no replica, and can be the target of a move.
-                    cluster.awaitCaughtUp();
-                }
-            });
+            cluster.start().awaitCaughtUp();
+            ReleasedLists.checkRequests(
+                    http,
+                    node,
+                    "0.4.0/shards-http.txt",
+                    () -> node.await("the shards are idle", Duration.ofMillis(50), () -> isIdle(shards.status())));
             ReleasedLists.checkCommands(redisPort, "0.4.0/cluster-redis.txt");
             node.await("a shard has load", Duration.ofMillis(100), () -> {
                 client.put(new byte[] {'a'}, new byte[0]);
