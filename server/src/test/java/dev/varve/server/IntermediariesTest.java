@@ -92,6 +92,21 @@ class IntermediariesTest extends SharedServer {
         }
     }
 
+    @Test
+    void aProxyMaySendTheNameOfItsUpstream() throws IOException {
+        assertThat(client.exchange("GET /livez HTTP/1.1\r\nHost: varve_backend\r\n\r\n")
+                        .status())
+                .isEqualTo(200);
+        assertThat(client.exchange("GET http://varve_backend/livez HTTP/1.1\r\nHost: evil.example\r\n\r\n")
+                        .text())
+                .as("the name in the target does not excuse the header")
+                .contains("\"code\":\"unknown-host\"");
+        assertThat(client.exchange("POST /batchput HTTP/1.1\r\nHost: varve_backend\r\nOrigin: http://evil.example\r\n"
+                                + "Content-Length: 2\r\n\r\n{}")
+                        .text())
+                .contains("\"code\":\"cross-site\"");
+    }
+
     // ---- Caches ----
 
     @ParameterizedTest

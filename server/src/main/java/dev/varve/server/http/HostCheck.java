@@ -7,6 +7,8 @@ import io.netty.util.NetUtil;
 import java.net.InetSocketAddress;
 import java.util.Locale;
 import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -16,21 +18,37 @@ import org.jspecify.annotations.Nullable;
  * browser treats the server as the page's own server. The page cannot change the {@code Host} header, which has the
  * page's name. The port in that header proves nothing, because containers and tunnels forward other ports.
  *
+ * <p>Proxies and containers use names that nobody can register in the public DNS. An attacker on the local network can
+ * still answer for such a name, so the server accepts only the forms that a browser does not send when it connects
+ * directly to a port such as 8080.
+ *
  * <p>A server checks if it listens on a loopback address, or has {@code --allowed-hosts}. Any other server cannot know
  * the names by which its clients reach it. Immutable.
  */
 final class HostCheck {
 
     /** Accepts every name. */
-    static final HostCheck NONE = new HostCheck(Set.of());
+    static final HostCheck NONE = new HostCheck(Set.of(), 0, false);
 
     private static final int SHOWN_CHARACTERS_MAX = 200;
+
+    /** A name without a dot and without a port, as nginx sends the name of an upstream. */
+    private static final Pattern SINGLE_LABEL = Pattern.compile("[A-Za-z0-9_-]+");
+
+    private static final Pattern NAME_AND_PORT = Pattern.compile("([A-Za-z0-9._-]++)(?::([0-9]{1,5}))?");
 
     /** In small letters; empty to accept every name. */
     private final Set<String> names;
 
-    private HostCheck(Set<String> names) {
+    private final int port;
+
+    /** False if the operator lists the names, since such a server is often reached through a forwarded port. */
+    private final boolean acceptsDockerNames;
+
+    private HostCheck(Set<String> names, int port, boolean acceptsDockerNames) {
         this.names = names;
+        this.port = port;
+        this.acceptsDockerNames = acceptsDockerNames;
     }
 
     /** Creates the check for a server that listens on this address. */
@@ -41,9 +59,10 @@ final class HostCheck {
         String advertised = options.advertisedHttp();
         Stream<String> own =
                 Stream.of(options.httpHost(), advertised == null ? options.hostFor(address) : name(advertised));
-        return new HostCheck(Stream.concat(own, options.allowedHosts().stream())
+        Set<String> names = Stream.concat(own, options.allowedHosts().stream())
                 .map(name -> name.toLowerCase(Locale.ROOT))
-                .collect(Collectors.toUnmodifiableSet()));
+                .collect(Collectors.toUnmodifiableSet());
+        return new HostCheck(names, address.getPort(), options.allowedHosts().isEmpty());
     }
 
     /**
@@ -54,6 +73,9 @@ final class HostCheck {
      */
     void check(@Nullable String host) {
         if (names.isEmpty() || host == null || host.isEmpty() || isKnown(name(host))) {
+            return;
+        }
+        if (SINGLE_LABEL.matcher(host).matches() || (acceptsDockerNames && isForwardedDockerName(host))) {
             return;
         }
         String shown = host.length() <= SHOWN_CHARACTERS_MAX ? host : host.substring(0, SHOWN_CHARACTERS_MAX) + "...";
@@ -71,6 +93,21 @@ final class HostCheck {
         }
         String lower = name.toLowerCase(Locale.ROOT);
         return lower.equals("localhost") || lower.endsWith(".localhost") || names.contains(lower);
+    }
+
+    /**
+     * Returns whether the last label has an underscore, as in {@code stack_service} or {@code node.stack_network}, and
+     * the header lacks the port of this server. No top-level domain has an underscore.
+     */
+    private boolean isForwardedDockerName(String host) {
+        Matcher parts = NAME_AND_PORT.matcher(host);
+        if (!parts.matches()) {
+            return false;
+        }
+        String name = parts.group(1);
+        String sentPort = parts.group(2);
+        return name.lastIndexOf('_') > name.lastIndexOf('.')
+                && (sentPort == null || Integer.parseInt(sentPort) != port);
     }
 
     /** Returns a host without its port. The colons of an IPv6 address are inside brackets. */

@@ -62,9 +62,28 @@ class HostCheckTest {
                 "localhost.evil.example:8080",
                 "evillocalhost:8080",
                 "[evil.example]:8080",
-                "::1:8080"
+                "::1:8080",
+                "backend:8080",
+                "backend:8081",
+                "backend:80",
+                "backend:",
+                "backend.",
+                "evil.example.",
+                "evil%2eexample",
+                "[backend]",
+                "::1",
+                "my_node.evil.example",
+                "my_node.evil.example:8081",
+                "my_node.my_net.",
+                "evil.example:8_1",
+                "evil.example:a_b:8081",
+                "stack_varve:",
+                "stack_varve:8080",
+                "stack_varve:08080",
+                "stack_varve:99999999999",
+                "my_node.my_net:8080"
             })
-    void anotherNameIsRefusedWhateverItsPort(String host) {
+    void anotherNameIsRefused(String host) {
         for (HostCheck check : checks()) {
             assertThatThrownBy(() -> check.check(host)).isInstanceOfSatisfying(ProblemException.class, refused -> {
                 assertThat(refused.problem().code()).isEqualTo(ErrorCode.UNKNOWN_HOST);
@@ -72,6 +91,22 @@ class HostCheckTest {
                 assertThat(refused.problem().remedy()).contains("--allowed-hosts");
             });
         }
+    }
+
+    /** nginx sends the name of its upstream. */
+    @ParameterizedTest
+    @ValueSource(strings = {"varve_backend", "backend", "KV-1"})
+    void aNameWithoutADotAndWithoutAPortIsAccepted(String host) {
+        assertThat(checks()).allSatisfy(check -> check.check(host));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"stack_varve:8081", "my_node_1.my_net", "node.my_net:443"})
+    void aNameOfDockerIsAcceptedUnlessTheOperatorListsTheNames(String host) {
+        on("127.0.0.1").check(host);
+        assertThat(List.of("127.0.0.1", "0.0.0.0"))
+                .allSatisfy(address ->
+                        assertThatThrownBy(() -> on(address, "a").check(host)).isInstanceOf(ProblemException.class));
     }
 
     @ParameterizedTest
