@@ -17,6 +17,8 @@ import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The launcher, with a build that is there already and a JVM that only shows its arguments. */
 class LauncherTest {
@@ -32,9 +34,12 @@ class LauncherTest {
         root = Files.createDirectories(directory.resolve("clone"));
         error = directory.resolve("error");
         Files.copy(Path.of("..", "varve"), root.resolve("varve"));
-        Files.copy(
-                Path.of("..", "packaging", "varve"),
-                Files.createDirectory(root.resolve("packaging")).resolve("varve"));
+        // The launcher sees only the memory that a test describes.
+        Files.writeString(
+                Files.createDirectory(root.resolve("packaging")).resolve("varve"),
+                Files.readString(Path.of("..", "packaging", "varve"))
+                        .replace("PROC=/proc", "PROC='" + directory.resolve("proc") + "'")
+                        .replace("CGROUPS=/sys/fs/cgroup", "CGROUPS='" + directory.resolve("cgroup") + "'"));
         Files.writeString(root.resolve("pom.xml"), "");
         Path build = Files.createDirectories(root.resolve("target/launcher/build-1"));
         Files.writeString(build.resolve("classpath"), "varve-cli.jar\n");
@@ -135,6 +140,67 @@ class LauncherTest {
                 .isEqualTo("-Xmx192m -Xmx1g");
     }
 
+    private void describe(String file, String text) throws IOException {
+        Path path = directory.resolve(file);
+        Files.createDirectories(path.getParent());
+        Files.writeString(path, text + "\n");
+    }
+
+    private void beInContainer(long mebibytes) throws IOException {
+        describe("proc/meminfo", "MemTotal:       16777216 kB\nMemFree:         1024 kB");
+        describe("proc/self/cgroup", "0::/");
+        describe("cgroup/memory.max", Long.toString(mebibytes << 20));
+    }
+
+    /** DefaultMemoryTest expects the same heaps. */
+    @ParameterizedTest
+    @CsvSource({"128, -Xmx64m", "192, -Xmx96m", "256, -Xmx96m", "320, -Xmx120m", "511, -Xmx128m", "512, ''"})
+    void aSmallContainerBoundsTheHeapOfAServerWithoutABudget(long mebibytes, String heap) throws Exception {
+        beInContainer(mebibytes);
+
+        assertThat(heap(Map.of(), "server")).isEqualTo(heap);
+        assertThat(heap(Map.of("VARVE_JAVA_OPTS", "-Xms150m"), "server")).isEmpty();
+        assertThat(heap(Map.of(), "server", "--memory=1GiB")).isEqualTo("-Xmx384m");
+    }
+
+    @Test
+    void theLowestLimitOfMachineAndControlGroupsCounts() throws Exception {
+        describe("proc/meminfo", "MemTotal:         458752 kB");
+        assertThat(heap(Map.of(), "server")).isEqualTo("-Xmx128m");
+
+        describe("proc/self/cgroup", "0::/a b/c");
+        describe("cgroup/a b/c/memory.max", "max");
+        describe("cgroup/a b/memory.max", Long.toString(320 << 20));
+        assertThat(heap(Map.of(), "server")).as("an ancestor").isEqualTo("-Xmx120m");
+
+        describe("proc/self/cgroup", "5:cpu:/x\n4:memory:/docker/1\n0::/");
+        describe("cgroup/memory/memory.limit_in_bytes", "9223372036854771712");
+        assertThat(heap(Map.of(), "server")).as("cgroups v1 without a limit").isEqualTo("-Xmx128m");
+        describe("cgroup/memory/memory.limit_in_bytes", Long.toString(256 << 20));
+        assertThat(heap(Map.of(), "server")).as("the group is mounted as root").isEqualTo("-Xmx96m");
+    }
+
+    @Test
+    void onlyAServerWithLittleMemoryBoundsTheCompilerAndMalloc() throws Exception {
+        Files.writeString(
+                directory.resolve("jdk/bin/java"),
+                "#!/bin/sh\nprintf '%s\\n' \"$@\" \"malloc $MALLOC_ARENA_MAX $MALLOC_MMAP_THRESHOLD_\"\n");
+        Map<String, String> unset = Map.of("MALLOC_ARENA_MAX", "", "MALLOC_MMAP_THRESHOLD_", "");
+        String[] bounds = {"-XX:CICompilerCount=2", "-XX:CompileCommand=MemLimit,*.*,16m", "malloc 2 131072"};
+        assertThat(launch(unset, "server")).as("unknown memory").doesNotContain(bounds);
+        assertThat(launch(unset, "server", "--memory=256MiB")).contains(bounds);
+
+        beInContainer(512);
+        assertThat(launch(unset, "server")).doesNotContain(bounds);
+        assertThat(launch(unset, "server", "--memory=511MiB")).contains(bounds);
+
+        beInContainer(256);
+        assertThat(launch(unset, "server")).contains(bounds);
+        assertThat(launch(unset, "server", "--memory=1GiB")).contains(bounds);
+        assertThat(launch(Map.of("MALLOC_ARENA_MAX", "4", "MALLOC_MMAP_THRESHOLD_", "1"), "server"))
+                .contains("malloc 4 1");
+    }
+
     /** A JVM does not start if its initial heap exceeds its largest. */
     @Test
     void aServerStartsWithASmallHeapUnlessTheUserSizesIt() throws Exception {
@@ -169,6 +235,11 @@ class LauncherTest {
         assertThat(launch(Map.of(), "get", "key")).doesNotContain(option);
         assertThat(launch(Map.of("VARVE_JAVA_OPTS", "-XX:-UseTransparentHugePages"), "server"))
                 .containsSubsequence(option, "-XX:-UseTransparentHugePages");
+
+        beInContainer(1024);
+        assertThat(launch(Map.of(), "server")).contains(option);
+        beInContainer(1023);
+        assertThat(launch(Map.of(), "server")).doesNotContain(option);
     }
 
     /** The nodes of {@code dev-cluster} get the options of its JVM, and would compete for the processors. */

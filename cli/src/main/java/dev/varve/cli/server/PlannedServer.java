@@ -18,7 +18,7 @@ import picocli.CommandLine;
 /**
  * The options that {@code varve server} would have, read without starting it.
  *
- * @param heapBytes the heap's share of {@code --memory}; null without that option
+ * @param heapBytes the heap that the launcher sets; null if it leaves that to the JVM
  */
 public record PlannedServer(ServerOptions options, @Nullable Long heapBytes) {
 
@@ -41,6 +41,7 @@ public record PlannedServer(ServerOptions options, @Nullable Long heapBytes) {
         Settings.fill(line.getCommandSpec(), console.environment());
         Long memory = Objects.requireNonNull(line.getCommandSpec().findOption("--memory"))
                 .getValue();
-        return new PlannedServer(command.options(), memory == null ? null : memory / 8 * 3);
+        Long heap = memory == null ? DefaultMemory.ofThisMachine().heapBytes() : Long.valueOf(memory / 8 * 3);
+        return new PlannedServer(command.options(), heap);
     }
 }

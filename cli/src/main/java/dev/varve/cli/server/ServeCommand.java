@@ -57,9 +57,6 @@ public final class ServeCommand implements Callable<Integer> {
 
     private static final int KEY_BYTES_BOUND = 65_535;
     private static final int CONNECTIONS_MAX = 1_000_000;
-    /** The cache of a server without a budget. It is larger than that of a store inside another program. */
-    private static final long CACHE_BYTES = 80L << 20;
-
     private static final long MEMORY_BYTES_MAX = 4L << 40;
     private static final Duration SNAPSHOT_AGE_MAX = Duration.ofDays(36_500);
 
@@ -118,8 +115,9 @@ public final class ServeCommand implements Callable<Integer> {
             names = "--allowed-hosts",
             paramLabel = "NAME,...",
             description = "Refuse HTTP requests for other host names, so that web pages cannot reach the server by DNS"
-                    + " rebinding. IP addresses, localhost and the advertised host are always allowed. Default: no"
-                    + " further name if --http is a loopback address, else every name.")
+                    + " rebinding. IP addresses, localhost, the advertised host, and names with neither dot nor port"
+                    + " are always allowed. Default: no further public name if --http is a loopback address, else"
+                    + " every name.")
     private @Nullable String allowedHosts;
 
     @Option(
@@ -224,7 +222,9 @@ public final class ServeCommand implements Callable<Integer> {
                         + " cached blocks and for writes that are not in tables yet, and an eighth for requests in"
                         + " progress.",
                 "Default: a quarter of the memory of the machine or container for the heap, up to 192 MiB for"
-                        + " cached blocks and writes, and an eighth of the heap for requests."
+                        + " cached blocks and writes, and an eighth of the heap for requests. A machine or"
+                        + " container below 704 MiB gets a smaller cache and smaller write buffers, and one below"
+                        + " 512 MiB up to half of its memory for the heap."
             })
     private @Nullable Long memory;
 
@@ -446,7 +446,7 @@ public final class ServeCommand implements Callable<Integer> {
                     .firstAdministrator(firstAdmin == null ? null : FirstAdminFile.read(firstAdmin, data))
                     .closedWithoutUsers(firstAdmin != null)
                     .warmUp(Boolean.getBoolean("varve.warm-up"));
-            store = memory == null ? store.withCacheBytes(CACHE_BYTES) : divideMemory(memory, store, builder);
+            store = memory == null ? fitMachine(store, builder) : divideMemory(memory, store, builder);
             return builder.store(store).build();
         } catch (IllegalArgumentException | StoreException e) {
             throw new Usage(e.getMessage() == null ? e.toString() : e.getMessage());
@@ -500,6 +500,15 @@ public final class ServeCommand implements Callable<Integer> {
                 catchUpRate,
                 rebuild,
                 forceNewCluster);
+    }
+
+    private static StoreOptions fitMachine(StoreOptions store, ServerOptions.Builder builder) {
+        DefaultMemory sizes = DefaultMemory.ofThisMachine();
+        Long requests = sizes.requestBytes(store);
+        if (requests != null) {
+            builder.requestMemoryBytes(requests);
+        }
+        return sizes.store(store);
     }
 
     /**

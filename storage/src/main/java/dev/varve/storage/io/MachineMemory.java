@@ -9,19 +9,32 @@ import java.util.List;
  * The memory that this process may use: the machine's memory, or the lowest limit of the process's control groups. Read
  * from files of Linux. The JVM offers it only through JMX, which takes longer to load than a store to open.
  */
-final class MachineMemory {
+public final class MachineMemory {
 
-    private static final long BYTES = bytes(Path.of("/"));
+    private static final long REPORTED_BYTES = reportedBytes(Path.of("/"));
 
     private MachineMemory() {}
 
     /** Returns the memory in bytes, as of the first call, or the largest heap size if the system does not report it. */
     static long bytes() {
-        return BYTES;
+        return orHeap(REPORTED_BYTES);
     }
 
     /** @param root directory that contains the system's {@code proc} and {@code sys} */
     static long bytes(Path root) {
+        return orHeap(reportedBytes(root));
+    }
+
+    private static long orHeap(long reported) {
+        return reported == Long.MAX_VALUE ? Runtime.getRuntime().maxMemory() : reported;
+    }
+
+    /** Returns the memory in bytes, as of the first call, or {@link Long#MAX_VALUE} if the system reports none. */
+    public static long reportedBytes() {
+        return REPORTED_BYTES;
+    }
+
+    private static long reportedBytes(Path root) {
         long bytes = total(lines(root.resolve("proc/meminfo")));
         Path groups = root.resolve("sys/fs/cgroup");
         for (String line : lines(root.resolve("proc/self/cgroup"))) {
@@ -41,7 +54,7 @@ final class MachineMemory {
                 return Long.parseLong(line.replaceAll("\\D", "")) << 10;
             }
         }
-        return Runtime.getRuntime().maxMemory();
+        return Long.MAX_VALUE;
     }
 
     /** Returns the lowest limit of a group and its ancestors. */

@@ -1,0 +1,82 @@
+package dev.varve.cli.server;
+
+import dev.varve.server.ServerOptions;
+import dev.varve.storage.StoreOptions;
+import dev.varve.storage.io.MachineMemory;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The sizes of a server without {@code --memory}. They shrink if the machine or container is too small for the full
+ * sizes.
+ *
+ * @param machineBytes the memory of the machine or container; {@link Long#MAX_VALUE} if it is unknown
+ */
+record DefaultMemory(long machineBytes) {
+
+    private static final long MIB = 1 << 20;
+
+    /** The full cache is larger than that of a store inside another program. */
+    private static final long CACHE_BYTES = 80 * MIB;
+
+    /** The full size of the cache, the three memtables, and the writes that wait for the disk. */
+    private static final long STORE_BYTES = 192 * MIB;
+
+    private static final long STORE_BYTES_MIN = 16 * MIB;
+
+    /** The part that does not shrink: a heap of 96 MiB, the JVM's own memory, and the buffers of requests. */
+    private static final long FIXED_BYTES = 192 * MIB;
+
+    /** With less, the store would refuse ordinary writes of a few dozen clients as an overload. */
+    private static final long PENDING_BYTES_MIN = 8 * MIB;
+
+    /** Below this, the launcher sets the heap. */
+    private static final long SMALL_MACHINE_BYTES = 512 * MIB;
+
+    /** The heap that the largest writes need with the default limits. */
+    private static final long WRITES_HEAP_BYTES = 96 * MIB;
+
+    /** The heap holds requests so often: the collector gives a large array up to twice its size, and writes copy it. */
+    private static final long HEAP_REQUESTS = 4;
+
+    static DefaultMemory ofThisMachine() {
+        return new DefaultMemory(MachineMemory.reportedBytes());
+    }
+
+    /**
+     * Sizes the cache and the write buffers. They get three eighths of the memory beyond the fixed part. The rest is
+     * for a larger heap, filters, unsent answers, and the system's cache of files.
+     *
+     * @param defaults options with the default memtables and pending writes
+     */
+    StoreOptions store(StoreOptions defaults) {
+        long share = Math.clamp((machineBytes - FIXED_BYTES) / 8 * 3, STORE_BYTES_MIN, STORE_BYTES);
+        return defaults.withCacheBytes(scaled(CACHE_BYTES, share))
+                .withMemtableBytes((int) scaled(defaults.memtableBytes(), share))
+                .withMaxPendingBytes((int) Math.max(PENDING_BYTES_MIN, scaled(defaults.maxPendingBytes(), share)));
+    }
+
+    /** Returns the memory for requests, or null if the heap is large enough for the server's default. */
+    @Nullable
+    Long requestBytes(StoreOptions store) {
+        Long heap = heapBytes();
+        if (heap == null || heap >= SMALL_MACHINE_BYTES / 4) {
+            return null;
+        }
+        return Math.max(heap / HEAP_REQUESTS, ServerOptions.largestBodyBytes(store));
+    }
+
+    /** Rounds down to whole mebibytes. */
+    private static long scaled(long full, long share) {
+        return full * share / STORE_BYTES / MIB * MIB;
+    }
+
+    /** Returns the largest heap that the launcher sets, or null if it leaves that to the JVM. */
+    @Nullable
+    Long heapBytes() {
+        if (machineBytes >= SMALL_MACHINE_BYTES) {
+            return null;
+        }
+        long least = Math.min(WRITES_HEAP_BYTES, machineBytes / 2);
+        return Math.clamp(machineBytes / 8 * 3, least, SMALL_MACHINE_BYTES / 4);
+    }
+}
