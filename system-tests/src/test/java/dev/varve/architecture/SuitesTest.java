@@ -19,10 +19,11 @@ class SuitesTest {
 
     private static final Pattern PROOF = Pattern.compile("@Tag\\(\"proof\"\\)");
 
-    /** The scripts that take screenshots or measure, and give no verdict. */
+    /** The scripts that take screenshots or measure, and give no verdict. {@code upgrade} only starts a proof. */
     private static final Set<String> TOOLS = Set.of(
             "system-tests/console/screenshots",
             "system-tests/console/tree-bench",
+            "system-tests/upgrade",
             "system-tests/redis-suite",
             "system-tests/redis-py-suite");
 
