@@ -92,8 +92,8 @@ public final class GroupChanges {
     }
 
     /**
-     * Removes a member from the group. Must not be called for the leader unless it is the last member. The leader would
-     * lead until the change is committed, and Raft would count it in the majority that confirms a read.
+     * Removes a member from the group. A leader should hand over first: it would lead until the change is committed,
+     * but could confirm no read.
      *
      * @param name the name of the node
      * @param callback receives null once the change is made, or why it is not

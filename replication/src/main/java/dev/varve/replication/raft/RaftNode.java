@@ -2,6 +2,7 @@ package dev.varve.replication.raft;
 
 import com.alipay.sofa.jraft.ReplicatorGroup;
 import com.alipay.sofa.jraft.Status;
+import com.alipay.sofa.jraft.conf.ConfigurationEntry;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.core.Replicator;
 import com.alipay.sofa.jraft.core.ReplicatorType;
@@ -12,8 +13,11 @@ import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
+import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
+import com.alipay.sofa.jraft.rpc.RpcResponseClosure;
 import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
 import com.alipay.sofa.jraft.storage.LogManager;
 import com.alipay.sofa.jraft.storage.impl.LogManagerImpl;
@@ -48,7 +52,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>{@link #watchElectionTimer} cures the first two cases, and {@link #handlePreVoteRequest} the third. Neither skips
  * the pre-vote, so a node that is cut off still cannot depose a leader. {@link #restoreReplicators} corrects a leader
- * that forgets members. {@link #transferLeadershipTo} applies the entries in flight before a transfer. Thread-safe.
+ * that forgets members. {@link #transferLeadershipTo} applies the entries in flight before a transfer.
+ * {@link #handleReadIndexRequest} keeps reads linearizable while the voters change. Thread-safe.
  */
 final class RaftNode extends NodeImpl {
 
@@ -71,7 +76,11 @@ final class RaftNode extends NodeImpl {
 
     private static final Field CHANGE_STAGE = field(CHANGE.getType(), "stage");
 
+    /** Nor the newest members in its log, with the old ones of a joint consensus. */
+    private static final Field MEMBERS = field(NodeImpl.class, "conf");
+
     private final EntryMemory.Part memory;
+    private final ReadLease lease;
     private final Log log;
     private final VoteFile vote;
     private final Ticker ticker;
@@ -79,8 +88,16 @@ final class RaftNode extends NodeImpl {
     /** When a leader's message last arrived, or the election timer was last restarted by this class. */
     private volatile long quietSinceNanos;
 
-    RaftNode(String group, PeerId self, Log log, VoteFile vote, Ticker ticker, EntryMemory.Part memory) {
+    RaftNode(
+            String group,
+            PeerId self,
+            Log log,
+            VoteFile vote,
+            Ticker ticker,
+            EntryMemory.Part memory,
+            ReadLease lease) {
         super(group, self);
+        this.lease = lease;
         this.memory = memory;
         this.log = log;
         this.vote = vote;
@@ -142,6 +159,8 @@ final class RaftNode extends NodeImpl {
      * Lets the entries in flight be applied before the transfer begins. JRaft waits only until the successor has them,
      * and may then report their outcome as unknown. The write lock blocks new entries. A disk may hang, so the wait
      * ends after half an election timeout.
+     *
+     * <p>The successor stands for election when it gets the request, however late that is. So the lease ends.
      */
     @Override
     public Status transferLeadershipTo(PeerId successor) {
@@ -152,9 +171,34 @@ final class RaftNode extends NodeImpl {
             while (mayTransfer() && hasEntriesInFlight() && end - ticker.nanos() > 0) {
                 LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
             }
-            return super.transferLeadershipTo(successor);
+            Status status = super.transferLeadershipTo(successor);
+            if (getNodeState() == State.STATE_TRANSFERRING) {
+                lease.forfeit(vote.term());
+            }
+            return status;
         } finally {
             writeLock.unlock();
+        }
+    }
+
+    /**
+     * Refuses a round that JRaft would count wrongly ({@code readLeader}); the caller tries again. JRaft asks only the
+     * new voters of a joint consensus, although the old ones may have elected another leader. It also counts a leader
+     * that is no longer among the voters. Both states last for one commit.
+     */
+    @Override
+    public void handleReadIndexRequest(ReadIndexRequest request, RpcResponseClosure<ReadIndexResponse> done) {
+        readLock.lock();
+        try {
+            ConfigurationEntry members = (ConfigurationEntry) read(MEMBERS, this);
+            if (getNodeState() == State.STATE_LEADER
+                    && !(members.isStable() && members.getConf().contains(getServerId()))) {
+                done.run(new Status(RaftError.EAGAIN, "the voters are being changed"));
+            } else {
+                super.handleReadIndexRequest(request, done);
+            }
+        } finally {
+            readLock.unlock();
         }
     }
 

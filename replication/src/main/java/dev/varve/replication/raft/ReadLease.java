@@ -22,6 +22,9 @@ final class ReadLease {
     private final Ticker ticker;
     private volatile @Nullable Confirmed last;
 
+    /** The last term in which this node has begun to hand over. */
+    private volatile long forfeitedTerm;
+
     private record Confirmed(long term, long sinceNanos) {}
 
     /** @param electionMillis shortest time that followers wait for their leader */
@@ -35,9 +38,17 @@ final class ReadLease {
         last = new Confirmed(term, askedNanos);
     }
 
+    /** Ends the lease for the rest of a term, whatever is confirmed later. */
+    void forfeit(long term) {
+        forfeitedTerm = term;
+    }
+
     /** True if no other node can have been elected since the leader of this term was confirmed. */
     boolean holds(long term) {
         Confirmed confirmed = last;
-        return confirmed != null && confirmed.term() == term && ticker.nanos() - confirmed.sinceNanos() < nanos;
+        return confirmed != null
+                && confirmed.term() == term
+                && term > forfeitedTerm
+                && ticker.nanos() - confirmed.sinceNanos() < nanos;
     }
 }

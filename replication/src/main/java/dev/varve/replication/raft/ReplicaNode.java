@@ -211,13 +211,15 @@ public final class ReplicaNode implements AutoCloseable {
                 state.log(),
                 state.lastCheckpoint().appliedIndex(),
                 state.resources().shared(LogRetention.Logs.class, LogRetention.Logs::new));
+        ReadLease lease = new ReadLease(ElectionHaste.leastMillis(options.electionMillis()), environment.ticker());
         this.node = new RaftNode(
                 RaftSettings.group(options.identity().cluster(), transport.shard()),
                 self,
                 state.log(),
                 vote,
                 environment.ticker(),
-                memory);
+                memory,
+                lease);
         this.truncation = new LogTruncation(node, state, storage, retention, this::onPool, transport);
         this.leader = new KnownLeader(
                 () -> node.getLeaderId() != null,
@@ -226,11 +228,7 @@ public final class ReplicaNode implements AutoCloseable {
         this.notices = new CommitNotices(() -> state.log().state().lastIndex(), node::followers);
         this.changes = new GroupChanges(node, state.log());
         this.haste = new ElectionHaste(options.electionMillis(), this::setElectionMillis);
-        this.reads = new ReadIndex(
-                node,
-                this::leadingTerm,
-                new ReadLease(ElectionHaste.leastMillis(options.electionMillis()), environment.ticker()),
-                environment.ticker());
+        this.reads = new ReadIndex(node, this::leadingTerm, lease, environment.ticker());
     }
 
     /**

@@ -9,6 +9,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import dev.varve.testkit.CrashMode;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.time.Duration;
+import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -21,7 +22,10 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** A majority of voters elects a leader, wherever a change of members was interrupted. A short silence deposes none. */
+/**
+ * A majority of voters elects a leader, wherever a change of members was interrupted. A short silence deposes none. A
+ * leader that may have a successor confirms no read.
+ */
 @Tag("proof")
 @Timeout(300)
 @Execution(ExecutionMode.CONCURRENT)
@@ -177,6 +181,86 @@ class RaftNodeTest {
             Eventually.until("the pre-vote is granted", () -> grantsPreVote(cluster, leader, candidate, 1000));
             assertThat(raftNode(cluster, leader).isLeader()).isFalse();
         }
+    }
+
+    /** The old voters could have elected another leader, without the new ones. */
+    @Test
+    void theNewVotersAloneConfirmNoReadDuringAChange() throws Exception {
+        try (Cluster cluster = new Cluster("joint", Cluster.CALM_MILLIS)) {
+            cluster.allowCuts();
+            Cluster.Member old = foundPair(cluster);
+            Cluster.Member leader = cluster.leader();
+            Cluster.Member target = cluster.member("c");
+            cluster.start(target);
+            cluster.cutOff(old);
+            Eventually.until("the change has begun", () -> {
+                leader.node()
+                        .changes()
+                        .setVoters(
+                                List.of(leader.memberId(), old.memberId()),
+                                List.of(leader.memberId(), target.memberId()),
+                                () -> {},
+                                _ -> {});
+                return target.isVoter();
+            });
+
+            assertThat(confirmsRead(leader, false)).isFalse();
+
+            cluster.reconnect(old);
+            Eventually.until("a read is confirmed after the change", () -> confirmsRead(cluster.leader(), false));
+        }
+    }
+
+    /** A node that was elected during its own removal gets here too. It would count itself among the new voters. */
+    @Test
+    void aLeaderThatIsNoLongerAVoterConfirmsNoRead() throws Exception {
+        try (Cluster cluster = new Cluster("removed", Cluster.CALM_MILLIS)) {
+            cluster.found();
+            write(cluster);
+            cluster.awaitSame();
+            Cluster.Member leader = cluster.leader();
+            List<Cluster.Member> others = cluster.members().stream()
+                    .filter(member -> !member.equals(leader))
+                    .toList();
+            // The first entry of the change has both groups of voters, and the second has only the new one.
+            try (Pause one = new Pause(others.getFirst(), 2, "LogManager");
+                    Pause other = new Pause(others.getLast(), 2, "LogManager")) {
+                leader.node().changes().dismiss(leader.name(), _ -> {});
+                Eventually.until("the second entry has arrived", () -> one.isReached() && other.isReached());
+
+                assertThat(refusal(leader, false)).isEqualTo("the voters are being changed");
+            }
+        }
+    }
+
+    /** The successor may get the request later, and then stands for election without waiting for the lease. */
+    @Test
+    void aLeaderHasNoLeaseAfterAFailedTransfer() throws Exception {
+        try (Cluster cluster = new Cluster("lease", Cluster.CALM_MILLIS)) {
+            cluster.allowCuts();
+            cluster.found();
+            write(cluster);
+            cluster.awaitSame();
+            Cluster.Member leader = cluster.leader();
+            Cluster.Member successor = cluster.member(leader.name().equals("a") ? "b" : "a");
+            cluster.cutOff(successor);
+            assertThat(leader.node().changes().transfer(successor.name())).isNull();
+            Eventually.until("it leads again", () -> leader.node().leadingTerm() != 0 && confirmsRead(leader, false));
+
+            cluster.cutOff(leader);
+
+            assertThat(confirmsRead(leader, true)).isFalse();
+        }
+    }
+
+    private static boolean confirmsRead(Cluster.Member leader, boolean byLease) throws Exception {
+        return refusal(leader, byLease).isEmpty();
+    }
+
+    private static String refusal(Cluster.Member leader, boolean byLease) throws Exception {
+        CompletableFuture<String> refusal = new CompletableFuture<>();
+        leader.node().readIndex(byLease, trouble -> refusal.complete(trouble == null ? "" : trouble));
+        return refusal.get();
     }
 
     /** Founds a group of two voters, and returns the follower. */

@@ -24,6 +24,16 @@ class ReadLeaseTest {
     }
 
     @Test
+    void aTransferEndsItForTheRestOfTheTerm() {
+        lease.forfeit(3);
+        lease.confirmed(3, TimeUnit.MILLISECONDS.toNanos(nowMillis));
+        assertThat(lease.holds(3)).isFalse();
+
+        lease.confirmed(4, TimeUnit.MILLISECONDS.toNanos(nowMillis));
+        assertThat(lease.holds(4)).isTrue();
+    }
+
+    @Test
     void itEndsWithTheTerm() {
         lease.confirmed(3, TimeUnit.MILLISECONDS.toNanos(nowMillis));
         assertThat(lease.holds(4)).isFalse();
