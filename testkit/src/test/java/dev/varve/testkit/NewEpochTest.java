@@ -85,6 +85,7 @@ class NewEpochTest {
                 assertThat(List.of(vote.term(), log.lastIndex())).containsExactly(0L, 2L);
                 return false;
             }
+            assertThat(disk.list(DATA)).contains("recovered-1-" + old.substring(2) + "-7");
             LogEntry last = Objects.requireNonNull(log.entry(log.lastIndex()));
             assertThat(List.of(store.nodeId(), vote.term(), last.term(), last.index()))
                     .containsExactly(NEW, Epochs.firstTerm(1), Epochs.firstTerm(1), 3L);

@@ -258,8 +258,29 @@ final class ShardChecks {
     private static List<Finding> jobs(ShardStatus status, Instant now) {
         return status.jobs().stream()
                 .filter(job -> job.isRunning() && !job.started().plus(JOB_NOTE).isAfter(now))
-                .map(job -> job(job, Duration.between(job.started(), now)))
+                .map(job -> hasStoppedChild(status, job)
+                        ? stoppedChild(job)
+                        : job(job, Duration.between(job.started(), now)))
                 .toList();
+    }
+
+    /** The child of a split has its keys from the step "link" on, but is listed only once it has had a leader. */
+    private static boolean hasStoppedChild(ShardStatus status, ShardJob job) {
+        return job.step().equals("link")
+                && status.shards().stream().noneMatch(shard -> Objects.equals(job.child(), shard.id()));
+    }
+
+    private static Finding stoppedChild(ShardJob job) {
+        return new Finding(
+                "shard-no-leader",
+                ERROR,
+                null,
+                "Job " + job.number() + " (" + job.kind() + ") has created shard " + job.child()
+                        + ", which has no leader, so requests for its keys fail.",
+                "Start the nodes that had " + (job.shard() == 0 ? "the root" : "shard " + job.shard())
+                        + ", and check their disks. If they are lost for good, run 'varve shards recover " + job.child()
+                        + " --from NODE'. If no node has a replica, as after a recovery by version 0.4.0, start a"
+                        + " lost node with its data, or restore a backup.");
     }
 
     private static Finding job(ShardJob job, Duration age) {

@@ -153,6 +153,17 @@ class ShardChecksTest {
     }
 
     @Test
+    void theChildOfASplitThatFindsNoLeaderIsAnError() {
+        shard("a:leader", "b", "c");
+        job("split", "link", 2, "", Duration.ofSeconds(59));
+        assertThat(found()).isEmpty();
+
+        job("split", "link", 2, "", Duration.ofMinutes(1));
+        assertThat(found()).containsExactly("error shard-no-leader");
+        assertThat(text()).contains("created shard 2", "'varve shards recover 2 --from NODE'", "restore a backup");
+    }
+
+    @Test
     void aJobIsANoteAfterAMinuteAndAWarningAfterAnHour() {
         job("move", "fetch", null, "d", Duration.ofSeconds(59));
         job("move", "cancelled", null, "d", Duration.ofDays(1));
@@ -163,7 +174,7 @@ class ShardChecksTest {
                 .startsWith("Job 7 (move of shard 1) has run for 59 minutes, and has copied 1.0 GiB of 4.0 GiB to d.")
                 .endsWith("'varve shards cancel 7'.");
 
-        job("split", "link", 2, "", Duration.ofHours(1));
+        job("split", "trim", 2, "", Duration.ofHours(1));
         assertThat(found()).containsExactly("note shard-job", "warning shard-job");
         assertThat(findings().getLast().remedy()).contains("cannot be cancelled");
     }

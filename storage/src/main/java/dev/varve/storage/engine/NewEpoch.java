@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Path;
+import java.util.Comparator;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -35,7 +36,8 @@ import org.slf4j.LoggerFactory;
  *       the old group can no longer reach it, and never learns its terms.
  *   <li>The vote gets the first term of the epoch.
  *   <li>The log gets an entry of that term which makes the member the only voter.
- *   <li>The file is deleted.
+ *   <li>The file is renamed to {@code recovered-EPOCH-OLD-NEW}, and stays. The log may have a split that is not applied
+ *       yet, and its child knows only the {@linkplain #memberIn old member}.
  * </ol>
  *
  * <p>A step that was taken is skipped, so the file does no harm if it returns later.
@@ -44,7 +46,10 @@ public final class NewEpoch {
 
     private static final Logger logger = LoggerFactory.getLogger(NewEpoch.class);
     private static final String PREFIX = "recovering-";
-    private static final Pattern NAME = Pattern.compile(PREFIX + "([0-9]{1,9})-([0-9]{1,10})-([0-9]{1,10})");
+    private static final String DONE_PREFIX = "recovered-";
+    private static final String NUMBERS = "([0-9]{1,9})-([0-9]{1,10})-([0-9]{1,10})";
+    private static final Pattern NAME = Pattern.compile(PREFIX + NUMBERS);
+    private static final Pattern DONE_NAME = Pattern.compile(DONE_PREFIX + NUMBERS);
 
     /** The number of a member that no store has, since all drawn ones are odd. */
     private static final int NOBODY = 2;
@@ -91,13 +96,27 @@ public final class NewEpoch {
 
     /** Returns an epoch that is announced in a directory, or null. */
     static @Nullable NewEpoch announcedIn(StoreDirectory directory) {
+        return find(directory, NAME).stream().findFirst().orElse(null);
+    }
+
+    /** Returns the id that the store of a directory had as a member in a term. */
+    static String memberIn(long term, StoreDirectory directory) {
+        String member = directory.manifest().state().identity().nodeId();
+        for (NewEpoch entered : find(directory, DONE_NAME).reversed()) {
+            if (entered.epoch > Epochs.of(term) && entered.newNumber.equals(number(member))) {
+                member = node(member) + entered.oldNumber;
+            }
+        }
+        return member;
+    }
+
+    private static List<NewEpoch> find(StoreDirectory directory, Pattern name) {
         return directory.namesAtOpening().stream()
-                .sorted()
-                .map(NAME::matcher)
+                .map(name::matcher)
                 .filter(Matcher::matches)
-                .findFirst()
                 .map(NewEpoch::new)
-                .orElse(null);
+                .sorted(Comparator.<NewEpoch>comparingInt(each -> each.epoch).thenComparing(each -> each.file))
+                .toList();
     }
 
     /** Takes the other steps, in a store that does not run. If it is another member by now, it stays as it is. */
@@ -120,8 +139,10 @@ public final class NewEpoch {
                 }
             }
             appendMembers(state, member);
+            files.rename(directory.path().resolve(file), directory.path().resolve(file.replace(PREFIX, DONE_PREFIX)));
+        } else {
+            files.delete(directory.path().resolve(file));
         }
-        files.delete(directory.path().resolve(file));
         files.syncDirectory(directory.path());
     }
 

@@ -1,6 +1,7 @@
 package dev.varve.storage.engine;
 
 import dev.varve.storage.files.ShardDirectories;
+import dev.varve.storage.files.StoreDirectory;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.format.SplitMark;
@@ -24,14 +25,16 @@ import org.jspecify.annotations.Nullable;
  */
 final class SplitHalt {
 
+    private final StoreDirectory directory;
     private final Manifest manifest;
     private final Applier applier;
     private final StateCopies copies;
 
     private volatile ManifestEdit.@Nullable Split pending;
 
-    SplitHalt(Manifest manifest, Applier applier, StateCopies copies) {
-        this.manifest = manifest;
+    SplitHalt(StoreDirectory directory, Applier applier, StateCopies copies) {
+        this.directory = directory;
+        this.manifest = directory.manifest();
         this.applier = applier;
         this.copies = copies;
         ManifestState found = manifest.state();
@@ -74,8 +77,9 @@ final class SplitHalt {
             throw new IllegalStateException("no split waits for its link");
         }
         int child = split.mark().child();
-        if (!shards.wasLinked(child) && isMemberOfChild(split.mark())) {
-            copies.linkChild(split, shards);
+        String self = NewEpoch.memberIn(applier.applied().term(), directory); // It may have been recovered since.
+        if (!shards.wasLinked(child) && isMemberOfChild(self, split.mark())) {
+            copies.linkChild(split, self, shards);
         }
         boolean has = shards.has(child);
         pending = null;
@@ -83,13 +87,12 @@ final class SplitHalt {
     }
 
     /** A member that has joined after the split applies it too, but the child does not know that member. */
-    private boolean isMemberOfChild(SplitMark mark) throws IOException {
+    private boolean isMemberOfChild(String self, SplitMark mark) throws IOException {
         RaftConfiguration members = mark.members();
         if (members == null) {
             members = RaftConfiguration.fromFrame(
                     ByteBuffer.wrap(applier.applied().configuration()));
         }
-        String self = manifest.state().identity().nodeId();
         return Stream.of(members.voters(), members.oldVoters(), members.learners(), members.oldLearners())
                 .anyMatch(names -> names.contains(self));
     }

@@ -50,7 +50,7 @@ final class StateCopies {
     }
 
     /** Flushes, and links the checkpoint as the child of a split, which must be the last applied entry. */
-    void linkChild(ManifestEdit.Split split, ShardDirectories shards) throws IOException {
+    void linkChild(ManifestEdit.Split split, String member, ShardDirectories shards) throws IOException {
         try (VersionEditor.Pinned pinned = pinFresh()) {
             ManifestState parent = pinned.state().shipped();
             if (parent.madeCheckpoint().appliedIndex() != split.index()) {
@@ -58,7 +58,10 @@ final class StateCopies {
                         + parent.madeCheckpoint().appliedIndex() + " is not the split at entry " + split.index());
             }
             log.seal(Set.copyOf(parent.segments()));
-            shards.link(new StoreCopy(directory.environment(), directory.path(), log.segments(), parent), split.mark());
+            shards.link(
+                    new StoreCopy(directory.environment(), directory.path(), log.segments(), parent),
+                    split.mark(),
+                    member);
         }
     }
 

@@ -151,7 +151,7 @@ public final class StateMachine implements Closeable {
                     listener.forced(nanos, writes, bytes);
                 });
         this.copies = new StateCopies(directory, log, applier, upkeep);
-        this.halt = new SplitHalt(directory.manifest(), applier, copies);
+        this.halt = new SplitHalt(directory, applier, copies);
         this.holds = new Holds(log, environment.ticker());
         this.quiet = new Quiet(environment.ticker(), node::load, holds::keepFiles);
         try {

@@ -117,15 +117,16 @@ public final class ShardDirectories {
      * Links the child of a split, unless the node has or had a replica of it. After a failure it may be called again.
      *
      * @param parent the state of the parent at the split: see {@link StoreCopy#writeChild}
+     * @param member the id that the parent had as a member when the split was logged
      */
-    public synchronized void link(StoreCopy parent, SplitMark mark) throws IOException {
+    public synchronized void link(StoreCopy parent, SplitMark mark, String member) throws IOException {
         if (wasLinked(mark.child())) {
             return;
         }
         if (files.exists(path(mark.child()))) { // An earlier attempt has come so far.
             files.syncDirectory(directory);
         } else {
-            parent.writeChild(path(mark.child()), mark);
+            parent.writeChild(path(mark.child()), mark, member);
         }
         markLinked(mark.child());
     }

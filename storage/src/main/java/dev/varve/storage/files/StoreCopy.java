@@ -78,11 +78,11 @@ public final class StoreCopy {
      * <p>The state must be a {@linkplain ManifestState#shipped shipped} one whose segments are sealed. So the child
      * shares only files that never change, and nothing is copied.
      */
-    void writeChild(Path target, SplitMark mark) throws IOException {
-        new AtomicDirectory(files).write(target, directory -> fillChild(directory, mark));
+    void writeChild(Path target, SplitMark mark, String member) throws IOException {
+        new AtomicDirectory(files).write(target, directory -> fillChild(directory, mark, member));
     }
 
-    private void fillChild(Path directory, SplitMark mark) throws IOException {
+    private void fillChild(Path directory, SplitMark mark, String member) throws IOException {
         Set<Integer> origins = new HashSet<>(Set.of(state.identity().origin()));
         for (FileName name : HeldFiles.names(state)) {
             link(name, directory);
@@ -97,11 +97,8 @@ public final class StoreCopy {
         VoteFile.create(files, directory, state.storeId(), checkpoint.appliedTerm(), null)
                 .close();
         files.syncDirectory(directory);
-        ManifestEdit.Identity identity = new ManifestEdit.Identity(
-                state.identity().incarnation(),
-                origin,
-                environment.wallMicros(),
-                state.identity().nodeId());
+        ManifestEdit.Identity identity =
+                new ManifestEdit.Identity(state.identity().incarnation(), origin, environment.wallMicros(), member);
         Manifest.create(files, directory, state.child(mark, identity, logSegment))
                 .close();
     }
