@@ -1,5 +1,6 @@
 """Asks Git about the clone in the working directory."""
 
+import os
 import subprocess
 
 
@@ -15,6 +16,11 @@ def files(command: str, *arguments: str) -> list[str]:
 def all_files(*patterns: str) -> list[str]:
     """Returns the files that are committed or could be. Some may have been deleted."""
     return sorted(files("ls-files", "--cached", "--others", "--exclude-standard", "--", *patterns))
+
+
+def times(*patterns: str) -> set[tuple[str, int]]:
+    """Returns the files that exist, each with the time of its last change."""
+    return {(file, os.stat(file).st_mtime_ns) for file in all_files(*patterns) if os.path.exists(file)}
 
 
 def changed_since(commit: str) -> list[str] | None:

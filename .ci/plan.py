@@ -59,10 +59,10 @@ def ordinary(suites: Suites, records: Records, commit: str, limit: float = RUN_M
 
 
 def release_check(suites: Suites, records: Records) -> list[Suite]:
-    """Returns the suites that have not passed on the present sources, apart from those that another one contains."""
-    contained = {name for suite in suites.values() for name in suite.contains.split()}
-    return with_needs(suites, [suite for suite in suites.values() if suite.when != "needed"
-                               and suite.name not in contained and not records.is_current(suite)])
+    """Returns the suites that have not passed on the present sources, unless another of them contains them."""
+    stale = [suite for suite in suites.values() if suite.when != "needed" and not records.is_current(suite)]
+    contained = {name for suite in stale for name in suite.contains.split()}
+    return with_needs(suites, [suite for suite in stale if suite.name not in contained])
 
 
 def batch(first: Suite, later: list[Suite], limit: float) -> list[Suite]:

@@ -38,6 +38,7 @@ class Records:
         self.head = git.ask("rev-parse", "HEAD")
         self.lines = read()
         self.changes = {self.head: changed_since(self.head)}
+        self.times = git.times()
         self.lock = threading.Lock()
 
     def commit(self, suite: Suite) -> str | None:
@@ -59,8 +60,9 @@ class Records:
         return commit is not None and not any(map(suite.depends_on, self.changes[commit] or []))
 
     def write(self, suite: Suite) -> str | None:
-        """Notes that a suite has passed. If it has run on a file that differs from the commit, returns that instead."""
-        for file in [*(self.changes[self.head] or []), *(changed_since(self.head) or [])]:
+        """Notes that a suite has passed. If it may have run on an uncommitted file, returns that file instead."""
+        touched = {file for file, _ in self.times ^ git.times() if not file.startswith(FILE)}
+        for file in [*(self.changes[self.head] or []), *sorted(touched)]:
             if suite.depends_on(file):
                 return file
         self.replace(suite, [self.head, checksum(suite, self.head)])

@@ -31,18 +31,17 @@ INCOMPLETE = 3
 
 
 def product_hash() -> str:
-    """Returns the hash of the last commit that changed the program.
+    """Returns a hash of the committed sources of the program.
 
     Some suites divide their cases by the hash. So all parts of a release check need the same one, also after commits
     of documents or records."""
     sources = [f"{module}/src/main" for module in suites.with_dependencies("cli") - {"testkit"}]
-    return git.ask("log", "-1", "--format=%H", "--", *sources)[:HASH_DIGITS]
+    return hashlib.sha256(git.ask("ls-tree", "HEAD", "--", *sources).encode()).hexdigest()[:HASH_DIGITS]
 
 
 def source_state() -> str:
     """Returns a checksum of the names and times of the files from which Maven builds."""
-    files = git.all_files("*pom.xml", "*/src/*", ".mvn", "packaging", "LICENSE", "NOTICE")
-    times = [(file, os.stat(file).st_mtime_ns) for file in files if os.path.exists(file)]
+    times = sorted(git.times("*pom.xml", "*/src/*", ".mvn", "packaging", "LICENSE", "NOTICE"))
     return hashlib.sha256(repr(times).encode()).hexdigest()[:16]
 
 
@@ -55,7 +54,7 @@ def arguments(known: Suites) -> argparse.Namespace:
                         help="start no suite that is expected to end after N minutes")
     parser.add_argument("--plan", action="store_true", help="only print what would run")
     parser.add_argument("--hash", help="take the seeds and the order from this hash, and record no pass.\n"
-                                       "Default: the hash of the last commit that changed the program")
+                                       "Default: a hash of the program's committed sources")
     options = parser.parse_args()
     if unknown := [name for name in options.names if name not in known]:
         parser.error(f"there is no suite {unknown[0]}. The suites are {', '.join(known)}")
@@ -111,6 +110,7 @@ def main() -> int:
     commit = (options.hash or product_hash())[:HASH_DIGITS]
     sample = int(commit, 16)  # See the class Seeds.
     passes = records.Records()
+    records_passes = commit == product_hash()
     if options.all:
         wanted = plan.release_check(known, passes)
     elif options.names:
@@ -142,7 +142,7 @@ def main() -> int:
         conda = tools.Conda(planned, pathlib.Path(scratch))
         try:
             run = Run(known, planned, passes, conda, sample, keep_going=options.all or bool(options.names),
-                      records_passes=commit == product_hash(), limit=options.minutes)
+                      records_passes=records_passes, limit=options.minutes)
             run.run_all()
         finally:
             conda.stop()

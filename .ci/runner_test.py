@@ -125,6 +125,10 @@ class ChoiceTest(unittest.TestCase):
         self.assertEqual(names(plan.release_check(SUITES, Changed("x"))),
                          ["build", "base", "inner", "rest", "named", "long"])
 
+    def test_the_release_check_has_a_contained_suite_that_failed_after_its_container(self):
+        failed = unittest.mock.Mock(is_current=lambda suite: suite.name != "upgrade")
+        self.assertEqual(names(plan.release_check(SUITES, failed)), ["old", "upgrade"])
+
     def test_a_limit_passes_over_long_suites_and_counts_the_build(self):
         wanted = [SUITES[name] for name in ["base", "inner", "rest", "long"]]
         self.assertEqual(names(plan.fill(SUITES, [], wanted, 10)), ["build", "inner", "long"])
@@ -216,7 +220,7 @@ class RecordsTest(InClone):
 
     def test_a_change_during_the_run_is_noticed(self):
         started = records.Records()
-        self.commit("a/src/main/A.java")
+        os.utime("a/src/main/A.java", (1, 1))  # As after a change that was taken back.
         self.assertEqual(started.write(self.SOME[0]), "a/src/main/A.java")
 
     def test_a_record_counts_only_for_the_suite_and_commit_for_which_it_was_written(self):
@@ -239,6 +243,9 @@ class RecordsTest(InClone):
         self.assertEqual(runner.product_hash(), before)
         self.commit("a/src/main/A.java")
         self.assertNotEqual(runner.product_hash(), before)
+        git.ask("checkout", "--quiet", "HEAD~", "--", "a/src/main")
+        self.commit()
+        self.assertEqual(runner.product_hash(), before)
 
 
 class VerdictTest(InClone):

@@ -2,12 +2,15 @@
 
 import collections
 import concurrent.futures
+import contextlib
+import fcntl
 import math
 import os
 import re
 import shlex
 import shutil
 import time
+from collections.abc import Iterator
 
 import plan
 import processes
@@ -32,6 +35,17 @@ def minutes_so_far() -> float:
 def say(text: str) -> None:
     seconds = int(minutes_so_far() * 60)
     print(f"ci: {seconds // 60}:{seconds % 60:02}  {text}", flush=True)
+
+
+@contextlib.contextmanager
+def result_lock(suite: Suite) -> Iterator[None]:
+    """Waits while another run makes the result of a suite. All clones share the builds of the releases."""
+    with contextlib.ExitStack() as stack:
+        if suite.result:
+            directory = suite.result_file().parent
+            directory.parent.mkdir(parents=True, exist_ok=True)
+            fcntl.flock(stack.enter_context(open(f"{directory}.lock", "w")), fcntl.LOCK_EX)
+        yield
 
 
 class Run:
@@ -65,15 +79,15 @@ class Run:
             suite = waiting.pop(0)
             if not self.is_ready(suite):
                 continue
-            if suite.when == "needed" and suite.has_result():
-                self.verdicts[suite.name] = PASSED
-                continue
             if suite.needed():
                 self.conda.wait()  # Unpacking would starve the clusters of the suite.
-            if suite.minutes <= (left := self.limit - minutes_so_far()):
-                batch = plan.batch(suite, list(filter(self.is_ready, waiting)), left)
-                waiting = [other for other in waiting if other not in batch]
-                self.run_batch(batch)
+            with result_lock(suite):
+                if suite.has_result():
+                    self.verdicts[suite.name] = PASSED
+                elif suite.minutes <= (left := self.limit - minutes_so_far()):
+                    batch = plan.batch(suite, list(filter(self.is_ready, waiting)), left)
+                    waiting = [other for other in waiting if other not in batch]
+                    self.run_batch(batch)
 
     def is_ready(self, suite: Suite) -> bool:
         return all(self.verdicts[name] == PASSED for name in suite.needed())
@@ -141,7 +155,7 @@ class Run:
             elif each.result:
                 each.result_file().touch()
             elif self.records_passes and (file := self.records.write(each)):
-                say(f"the pass of {each.name} is not recorded, because {file} differs from the commit")
+                say(f"the pass of {each.name} is not recorded, because {file} is uncommitted or was touched")
 
     def with_verdict(self, verdict: str) -> list[str]:
         return [name for name in self.verdicts if self.verdicts[name] == verdict]

@@ -10,7 +10,7 @@ import java.util.stream.LongStream;
  * {@code -Dvarve.seeds=N} runs N new seeds, and {@code -Dvarve.seed=S} runs only this one.
  *
  * <p>{@code -Dvarve.sample=N} shifts all seeds and {@linkplain #offset offsets} by N. CI derives this number from the
- * hash of the commit, so each commit tries other cases.
+ * sources of the program, so each change of them tries other cases.
  *
  * <p>{@link #count} and {@link #stride} give a long test two sizes. The full size runs if the property
  * {@code varve.proofs} is true. Maven sets it for {@code -Pproofs} and {@code -Dtest}.
