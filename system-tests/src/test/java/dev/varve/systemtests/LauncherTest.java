@@ -164,6 +164,15 @@ class LauncherTest {
     }
 
     @Test
+    void theHeapInASmallContainerFollowsTheLargestWrites() throws Exception {
+        beInContainer(256);
+
+        assertThat(heap(Map.of(), "server", "--max-value-bytes=10MiB")).isEqualTo("-Xmx120m");
+        assertThat(heap(Map.of("VARVE_MAX_BATCH_BYTES", "64MiB"), "server")).isEqualTo("-Xmx128m");
+        assertThat(heap(Map.of("_JAVA_OPTIONS", "-Xms128m"), "server")).isEmpty();
+    }
+
+    @Test
     void theLowestLimitOfMachineAndControlGroupsCounts() throws Exception {
         describe("proc/meminfo", "MemTotal:         458752 kB");
         assertThat(heap(Map.of(), "server")).isEqualTo("-Xmx128m");

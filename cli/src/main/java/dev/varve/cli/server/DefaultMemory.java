@@ -26,14 +26,14 @@ record DefaultMemory(long machineBytes) {
     /** The part that does not shrink: a heap of 96 MiB, the JVM's own memory, and the buffers of requests. */
     private static final long FIXED_BYTES = 192 * MIB;
 
-    /** With less, the store would refuse ordinary writes of a few dozen clients as an overload. */
-    private static final long PENDING_BYTES_MIN = 8 * MIB;
+    /** The largest write takes 8 MiB of this. Without room beside it, small writes are refused as an overload. */
+    private static final long PENDING_BYTES_MIN = 12 * MIB;
 
     /** Below this, the launcher sets the heap. */
     private static final long SMALL_MACHINE_BYTES = 512 * MIB;
 
-    /** The heap that the largest writes need with the default limits. */
-    private static final long WRITES_HEAP_BYTES = 96 * MIB;
+    /** How often the heap must be able to hold the largest write. */
+    private static final long HEAP_WRITES = 12;
 
     /** The heap holds requests so often: the collector gives a large array up to twice its size, and writes copy it. */
     private static final long HEAP_REQUESTS = 4;
@@ -58,7 +58,7 @@ record DefaultMemory(long machineBytes) {
     /** Returns the memory for requests, or null if the heap is large enough for the server's default. */
     @Nullable
     Long requestBytes(StoreOptions store) {
-        Long heap = heapBytes();
+        Long heap = heapBytes(store);
         if (heap == null || heap >= SMALL_MACHINE_BYTES / 4) {
             return null;
         }
@@ -72,11 +72,12 @@ record DefaultMemory(long machineBytes) {
 
     /** Returns the largest heap that the launcher sets, or null if it leaves that to the JVM. */
     @Nullable
-    Long heapBytes() {
+    Long heapBytes(StoreOptions store) {
         if (machineBytes >= SMALL_MACHINE_BYTES) {
             return null;
         }
-        long least = Math.min(WRITES_HEAP_BYTES, machineBytes / 2);
-        return Math.clamp(machineBytes / 8 * 3, least, SMALL_MACHINE_BYTES / 4);
+        long needed = HEAP_WRITES * Math.max(store.maxValueBytes(), store.maxBatchBytes());
+        long heap = Math.max(machineBytes / 8 * 3, Math.min(needed, machineBytes / 2));
+        return Math.min(heap, SMALL_MACHINE_BYTES / 4);
     }
 }

@@ -41,7 +41,10 @@ public record PlannedServer(ServerOptions options, @Nullable Long heapBytes) {
         Settings.fill(line.getCommandSpec(), console.environment());
         Long memory = Objects.requireNonNull(line.getCommandSpec().findOption("--memory"))
                 .getValue();
-        Long heap = memory == null ? DefaultMemory.ofThisMachine().heapBytes() : Long.valueOf(memory / 8 * 3);
-        return new PlannedServer(command.options(), heap);
+        ServerOptions options = command.options();
+        if (memory == null) {
+            return new PlannedServer(options, DefaultMemory.ofThisMachine().heapBytes(options.store()));
+        }
+        return new PlannedServer(options, memory / 8 * 3);
     }
 }

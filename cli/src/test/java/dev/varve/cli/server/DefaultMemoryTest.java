@@ -21,7 +21,7 @@ class DefaultMemoryTest {
 
         assertThat(memory.store(StoreOptions.defaults()))
                 .isEqualTo(StoreOptions.defaults().withCacheBytes(80 * MIB));
-        assertThat(memory.heapBytes()).isNull();
+        assertThat(memory.heapBytes(StoreOptions.defaults())).isNull();
     }
 
     /** LauncherTest expects the same heaps. */
@@ -31,19 +31,22 @@ class DefaultMemoryTest {
         DefaultMemory memory = new DefaultMemory(machine * MIB);
         StoreOptions store = memory.store(StoreOptions.defaults());
 
-        assertThat(memory.heapBytes()).isEqualTo(heap * MIB);
+        assertThat(memory.heapBytes(store)).isEqualTo(heap * MIB);
         assertThat(store.cacheBytes()).isEqualTo(cache * MIB);
         assertThat((long) store.memtableBytes()).isEqualTo(memtable * MIB);
-        assertThat((long) store.maxPendingBytes()).isGreaterThanOrEqualTo(8 * MIB);
+        assertThat((long) store.maxPendingBytes()).isGreaterThan(store.maxValueBytes());
     }
 
     @Test
     void requestsShrinkWithTheHeapButHoldTheLargestOne() {
         StoreOptions store = StoreOptions.defaults();
-        StoreOptions large = store.withMaxValueBytes(StoreOptions.VALUE_BYTES_BOUND);
+        StoreOptions larger = store.withMaxValueBytes(10 << 20);
 
         assertThat(new DefaultMemory(256 * MIB).requestBytes(store)).isEqualTo(24 * MIB);
-        assertThat(new DefaultMemory(256 * MIB).requestBytes(large)).isEqualTo(ServerOptions.largestBodyBytes(large));
+        assertThat(new DefaultMemory(256 * MIB).heapBytes(larger)).isEqualTo(120 * MIB);
+        assertThat(new DefaultMemory(256 * MIB).requestBytes(larger)).isEqualTo(30 * MIB);
+        StoreOptions large = store.withMaxValueBytes(StoreOptions.VALUE_BYTES_BOUND);
+        assertThat(new DefaultMemory(192 * MIB).requestBytes(large)).isEqualTo(ServerOptions.largestBodyBytes(large));
         assertThat(new DefaultMemory(384 * MIB).requestBytes(store)).isNull();
     }
 
@@ -53,8 +56,8 @@ class DefaultMemoryTest {
         for (long machine = 256 * MIB; machine <= 2048 * MIB; machine += MIB) {
             DefaultMemory memory = new DefaultMemory(machine);
             StoreOptions store = memory.store(StoreOptions.defaults());
-            long heap = Objects.requireNonNullElse(memory.heapBytes(), machine / 4);
-            long requests = Math.max(32 * MIB, heap / 8);
+            long heap = Objects.requireNonNullElse(memory.heapBytes(store), machine / 4);
+            long requests = Objects.requireNonNullElse(memory.requestBytes(store), Math.max(32 * MIB, heap / 8));
             long buffers = store.cacheBytes() + 3L * store.memtableBytes() + store.maxPendingBytes();
 
             assertThat(jvm + heap + requests + buffers).isLessThan(machine - machine / 16);

@@ -277,7 +277,8 @@ final class ShardChecks {
                 null,
                 "Job " + job.number() + " (" + job.kind() + ") has created shard " + job.child()
                         + ", which has no leader, so requests for its keys fail.",
-                "Start the nodes that had " + (job.shard() == 0 ? "the root" : "shard " + job.shard())
+                "An election takes a few seconds. If this persists, start the nodes that had "
+                        + (job.shard() == 0 ? "the root" : "shard " + job.shard())
                         + ", and check their disks. If they are lost for good, run 'varve shards recover " + job.child()
                         + " --from NODE'. If no node has a replica, as after a recovery by version 0.4.0, start a"
                         + " lost node with its data, or restore a backup.");
