@@ -71,6 +71,17 @@ def names(some: list[Suite]) -> str:
     return " ".join(suite.name for suite in some) or "none"
 
 
+def say_left_out(known: Suites, planned: list[Suite], passes: records.Records) -> None:
+    covered = {name for suite in planned for name in [suite.name, *suite.contains.split()]}
+    others = [suite for suite in known.values() if suite.name not in covered and suite.when != "needed"]
+    stale = [suite for suite in others if not passes.is_current(suite)]
+    say(f"passed, and not concerned by later changes: {names(list(filter(passes.is_current, others)))}")
+    say(f"left out, with changed paths or without a record: {names(list(filter(passes.paths_changed, stale)))}")
+    say(f"also left out: {names([suite for suite in stale if not passes.paths_changed(suite)])}")
+    if git.ask("rev-parse", "--is-shallow-repository") == "true":
+        say("this clone lacks older commits, so records may not count. Run 'git fetch --unshallow'")
+
+
 def prepare(planned: list[Suite]) -> None:
     if missing := tools.missing_from_debian(planned):
         say(f"installing {' '.join(missing)}")
@@ -87,13 +98,13 @@ def conclude(run: Run, wanted: list[Suite], known: Suites, commit: str) -> int:
     if failed:
         say(f"repeat the failed suites with: .ci/run --hash {commit} {' '.join(failed)}")
     elif left:
-        say(f"{'interrupted' if run.interrupted else 'the time is up'}. {len(left)} suites are left, for about"
-            f" {plan.minutes(plan.with_needs(known, left)):.0f} minutes: {names(left)}")
+        say(f"{'interrupted' if run.interrupted else 'the time is up'}. Suites that are left, for about"
+            f" {plan.minutes(plan.with_needs(known, left)):.1f} minutes: {names(left)}")
         needs = {suite.name: math.ceil(plan.minutes(plan.with_needs(known, [suite]))) for suite in left}
         if too_long := [f"{name} ({minutes})" for name, minutes in needs.items() if minutes >= run.limit]:
             say(f"these suites need more --minutes: {', '.join(too_long)}")
     if git.files("diff", "--name-only", "HEAD", "--", records.FILE):
-        say(f"{records.FILE} has new records. Commit it.")
+        say(f"{records.FILE} has changed. Commit it.")
     print(f"suites: {len(passed)} passed, {len(failed)} failed, {len(left)} skipped")
     return 1 if failed else INCOMPLETE if left or run.interrupted else 0
 
@@ -120,13 +131,9 @@ def main() -> int:
     planned = plan.fill(known, [], [suite for suite in wanted if suite.when != "needed" or suite.name in options.names],
                         options.minutes)
 
-    others = [suite for suite in known.values() if suite not in planned and suite.when != "needed"]
     say(f"suites, for about {plan.minutes(planned):.0f} minutes: {names(planned)}")
-    say(f"passed before, on the present sources: {names(list(filter(passes.is_current, others)))}")
-    covered = {name for suite in planned for name in suite.contains.split()}
-    stale = [suite for suite in others if not passes.is_current(suite) and suite.name not in covered]
-    say(f"left out, and changed since their last pass: {names(list(filter(passes.paths_changed, stale)))}")
-    say(f"also left out: {names([suite for suite in stale if not passes.paths_changed(suite)])}")
+    if not options.names:
+        say_left_out(known, planned, passes)
     say(f"seeds and offsets: -Dvarve.sample={sample}. Repeat a suite with: .ci/run --hash {commit} SUITE")
     if options.plan:
         return 0
@@ -136,7 +143,8 @@ def main() -> int:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            sys.exit("ci: another run uses this clone. Wait for its end, or use another clone.")
+            say("another run uses this clone. Wait for its end, or use another clone.")
+            return INCOMPLETE
         prepare(planned)
         os.environ["SCRATCH"] = scratch
         conda = tools.Conda(planned, pathlib.Path(scratch))

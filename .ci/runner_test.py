@@ -6,6 +6,7 @@ import math
 import os
 import pathlib
 import re
+import signal
 import tempfile
 import unittest
 import unittest.mock
@@ -96,6 +97,11 @@ class ChoiceTest(unittest.TestCase):
         for key in ["proofs", "quick"]:
             with self.assertRaisesRegex(ValueError, "a.GoneTest"):
                 suites.parse(f"[s]\nminutes = 1\n{key} = a.GoneTest", CLASSES)
+
+    def test_a_mistake_names_its_suite(self):
+        for text in ["minutes = 1\nwen = always", "minutes = soon", "when = all"]:
+            with self.assertRaisesRegex(ValueError, "the suite s "):
+                suites.parse(f"[s]\n{text}", CLASSES)
 
     def test_changed_suites_come_first(self):
         for commit in COMMITS:
@@ -270,6 +276,8 @@ class VerdictTest(InClone):
         self.assertEqual(set(records.read()), {"good", "good-lane"})
 
     def test_an_interrupted_run_keeps_its_records_and_continues(self):
+        # A background job ignores this signal.
+        self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
         some = [Suite("first", 1, command="true"),
                 Suite("second", 1, command="mkdir target 2>&- || exit 0; kill -INT $PPID; sleep 600"),
                 Suite("third", 1, command="true")]

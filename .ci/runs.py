@@ -113,7 +113,9 @@ class Run:
         self.share_time(batch, outcome, reports)
         for suite in batch:
             objection = None if first.command else surefire.objection(suite, batch, reports)
-            self.finish(suite, objection or (None if outcome.succeeded else "its command has failed"))
+            if not objection and not outcome.succeeded:
+                objection = f"see the output of {first.command or 'mvn'}"
+            self.finish(suite, objection)
 
     def command(self, batch: list[Suite]) -> list[str]:
         first = batch[0]

@@ -7,6 +7,7 @@ import functools
 import os
 import pathlib
 import re
+import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 
@@ -121,7 +122,10 @@ def parse(text: str, classes: dict[str, str]) -> Suites:
     suites = {}
     for name in parser.sections():
         fields = {key.replace("-", "_"): value.replace("\n", " ") for key, value in parser[name].items()}
-        suites[name] = Suite(name, float(fields.pop("minutes")), tests={}, **fields)
+        try:
+            suites[name] = Suite(name, float(fields.pop("minutes", "")), tests={}, **fields)
+        except (TypeError, ValueError) as e:
+            raise ValueError(f"the suite {name} has an unknown key, or no number for `minutes`: {e}") from e
     free = set(classes) - {name for suite in suites.values() for name in suite.proofs.split()}
     for suite in suites.values():
         names = [name for pattern in suite.quick.split() for name in fnmatch.filter(classes, pattern) or [pattern]]
@@ -136,4 +140,7 @@ def parse(text: str, classes: dict[str, str]) -> Suites:
 
 
 def read() -> Suites:
-    return parse((ROOT / ".ci/suites").read_text(), test_classes())
+    try:
+        return parse((ROOT / ".ci/suites").read_text(), test_classes())
+    except (ValueError, configparser.Error) as e:
+        sys.exit(f"ci: correct .ci/suites: {e}")
