@@ -178,6 +178,7 @@ public final class MachineChecks {
         }
     }
 
+    /** A budget below 256 MiB would not hold, so it is no remedy. */
     private void memory() {
         Long machine = facts.machineMemoryBytes();
         if (machine != null && facts.memoryBytes() > machine) {
@@ -186,7 +187,11 @@ public final class MachineChecks {
                     WARNING,
                     node + " can take " + Words.size(facts.memoryBytes()) + " of memory, but its machine or container"
                             + " has " + Words.size(machine) + ", so the system may kill it under load.",
-                    "Set --memory=" + ((machine * 3 / 4) >> 20) + "MiB, or give it more memory.");
+                    machine * 3 / 4 < 256 << 20
+                            ? "Give it more memory. Or lower --max-value-bytes and --max-batch-bytes, since the heap"
+                                    + " grows with them."
+                            : "Set --memory=" + ((machine * 3 / 4) >> 20) + "MiB, or give it more memory. The heap"
+                                    + " exceeds that budget if -Xms, -Xmx or the largest writes demand it.");
         }
     }
 }

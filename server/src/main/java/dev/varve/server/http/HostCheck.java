@@ -84,7 +84,7 @@ final class HostCheck {
                 "The server does not know the host \"" + shown
                         + "\". A web page may have made this name resolve to this machine (DNS rebinding).",
                 "Use an IP address or localhost. If the name is your own, or a proxy passes it on, add it to"
-                        + " --allowed-hosts of the server.");
+                        + " --allowed-hosts of the server, without a port.");
     }
 
     private boolean isKnown(String name) {

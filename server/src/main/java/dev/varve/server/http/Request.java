@@ -96,7 +96,8 @@ record Request(
             throw new ProblemException(
                     ErrorCode.CROSS_SITE,
                     "A browser sent this request for a page of another site (see Sec-Fetch-Site or Origin).",
-                    "Send the request from the server of that site instead; nothing was changed.");
+                    "Send the request from the server of that site instead; nothing was changed. Behind a proxy, let"
+                            + " the proxy pass on Host with its port.");
         }
         String bodyChanger = head.bodyChanger();
         if (bodyChanger != null && endpoint.body().keeps()) {

@@ -181,6 +181,14 @@ class ChecksTest {
         assertThat(onLoopback(node -> node.machineMemoryBytes = GIB)).containsExactly("warning memory a");
     }
 
+    @Test
+    void aSmallContainerIsNotAdvisedABudgetThatCannotHold() {
+        List<Finding> found =
+                MachineChecks.check(facts("a", node -> node.machineMemoryBytes = 256 << 20), false, 10_000);
+
+        assertThat(found.getFirst().remedy()).contains("--max-value-bytes").doesNotContain("--memory");
+    }
+
     private static List<Finding> disks(long a, long b, long c, long syncs) {
         return NodeComparisons.disks(List.of(
                 facts("a", node -> node.syncMicros = a), facts("b", node -> node.syncMicros = b), facts("c", node -> {
