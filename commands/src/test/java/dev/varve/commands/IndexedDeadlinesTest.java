@@ -45,7 +45,9 @@ final class IndexedDeadlinesTest {
     void start() {
         open(ClusterLevel.REDIS);
         write(new Write().put(bytes("old"), ONE, ofHours(1)));
-        local.raise(ClusterLevel.MORE_REDIS, failure -> {});
+        CompletableFuture<Boolean> raised = new CompletableFuture<>();
+        local.raise(ClusterLevel.MORE_REDIS, failure -> raised.complete(failure == null));
+        assertThat(raised.join()).isTrue();
         until(() -> store.state().clusterLevel() == ClusterLevel.MORE_REDIS);
     }
 
@@ -95,6 +97,12 @@ final class IndexedDeadlinesTest {
         until(() -> !local.expiry().isBehind());
     }
 
+    /** Lets the thread find the earliest deadline first. While that is unknown, each write looks up its keys. */
+    private void stopExpiry() {
+        until(() -> !local.expiry().isBehind());
+        local.expiry().close();
+    }
+
     private long expired() {
         return local.sequencer().stats().expiry().expired();
     }
@@ -107,7 +115,7 @@ final class IndexedDeadlinesTest {
 
     @Test
     void aPutWithATimeToLiveReadsNothingAndIsOneChange() {
-        local.expiry().close(); // Its thread reads, too.
+        stopExpiry(); // Its thread reads, too.
         write(new Write().put(bytes("session"), ONE, ofHours(1)));
         KeyCacheStats before = store.reader().keyCache();
         long mutations = store.stats().mutations();
@@ -170,8 +178,7 @@ final class IndexedDeadlinesTest {
         List<String> keys = List.of("put", "renewed", "counted", "ranged");
         keys.forEach(key -> write(new Write().put(bytes(key), ONE, ofMinutes(1))));
         store.flush();
-        until(() -> !local.expiry().isBehind());
-        local.expiry().close();
+        stopExpiry();
         machine.clock().advance(ofMinutes(2));
 
         OverdueKeys overdue = local.overdue();
@@ -194,8 +201,7 @@ final class IndexedDeadlinesTest {
 
     @Test
     void aKeyThatExpiresBeforeItsPutIsCommittedExpiresBeforeTheNextPut() {
-        until(() -> !local.expiry().isBehind());
-        local.expiry().close();
+        stopExpiry();
         CompletableFuture<Boolean> stalled = new CompletableFuture<>();
         CompletableFuture<Boolean> resumed = new CompletableFuture<>();
         store.submit(new WriteBatch().put(ONE, ONE), Durability.ACCEPTED, (revision, failure) -> {
@@ -219,7 +225,7 @@ final class IndexedDeadlinesTest {
     void aKeyThatIsRenewedAfterItWasFoundDueStays() {
         write(new Write().put(bytes("due"), ONE, ofMinutes(1)).put(bytes("renewed"), ONE, ofMinutes(1)));
         store.flush();
-        local.expiry().close();
+        stopExpiry();
         StateReader state = new StoredState(store, local.users(), local.overdue());
         DueKeys due = DueKeys.read(state, DeadlineRow.of(0), state.clusterMicros() + 120_000_000, 10, true);
         assertThat(due.indexed()).hasSize(2);
