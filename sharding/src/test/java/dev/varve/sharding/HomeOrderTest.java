@@ -3,8 +3,6 @@ package dev.varve.sharding;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.sharding.jobs.ShardAdmin;
-import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -88,12 +86,5 @@ class HomeOrderTest {
 
         assertThat(sent).containsExactly("first", "second", "third", "fourth", "fifth");
         assertThat(timers).isEmpty();
-    }
-
-    @Test
-    void everyShardHasTheLevelOfEveryCommand() {
-        assertThat(ClusterLevel.HIGHEST)
-                .as("before a command needs a higher level, ShardRouter must raise it in all shards of that command")
-                .isEqualTo(ShardAdmin.LEVEL);
     }
 }

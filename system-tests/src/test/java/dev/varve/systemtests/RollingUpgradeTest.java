@@ -69,8 +69,10 @@ import org.junit.jupiter.api.io.TempDir;
  *
  * <p>From 0.4.0 on, each mix of versions also changes a library of functions, a quota and a field that expires.
  *
- * <p>In the end the nodes are upgraded again without {@code --max-level}. A cluster of 0.2.0 takes a higher level then,
- * and the queues begin. A cluster of 0.4.0 or later is raised to the highest level of the present version.
+ * <p>A cluster of 0.4.0 or later must keep its level without {@code --max-level}. Earlier ones get that option.
+ *
+ * <p>In the end the nodes are upgraded again without the option. A cluster of 0.2.0 takes a higher level then, and the
+ * queues begin. A cluster of 0.4.0 or later is raised to the highest level of the present version.
  *
  * <p>With {@code -Dvarve.upgrade.shards=true}, shards are enabled under the same load, and split inside the keys of
  * writers and queues. No subscriber may lose its connection by that. A version from 0.4.0 on does this before the
@@ -244,7 +246,9 @@ class RollingUpgradeTest {
     private void restart(String name, boolean upgrade) throws Exception {
         System.out.println((upgrade ? "Upgrading " : "Taking back ") + name);
         stopUnderLoad(name);
-        if (upgrade) {
+        if (upgrade && olderHasShards()) { // Nothing that such a version can do, and no background task, needs more.
+            versions.upgrade(name);
+        } else if (upgrade) {
             versions.upgrade(name, "--max-level=" + olderLevel);
         } else {
             versions.downgrade(name);

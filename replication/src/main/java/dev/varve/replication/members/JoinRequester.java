@@ -171,6 +171,7 @@ public final class JoinRequester {
 
     private void ask(String peer) {
         long lastIndex = replica.state().log().lastIndex();
+        // The node names the highest level that it can read, since --max-level only prevents a raise.
         byte[] body = new JoinProtocol.Request(
                         member, known.isSettled(), lastIndex, ClusterLevel.HIGHEST, own, expectedBy, replica.epoch())
                 .encode();

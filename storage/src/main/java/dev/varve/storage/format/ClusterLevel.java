@@ -42,8 +42,14 @@ public final class ClusterLevel {
     /** Allows the Redis commands that version 0.3 does not know, the rows that they write, and indexed deadlines. */
     public static final int MORE_REDIS = 8;
 
+    /**
+     * Allows the commands, rows and messages that version 0.4 does not know. It is the first level that a cluster can
+     * take after it has enabled shards, so a shard may have a lower level than its root.
+     */
+    public static final int VERSION_0_5 = 9;
+
     /** The highest level that this version can read. */
-    public static final int HIGHEST = MORE_REDIS;
+    public static final int HIGHEST = VERSION_0_5;
 
     private static final byte KIND = 5;
 
@@ -56,6 +62,7 @@ public final class ClusterLevel {
             case USERS, DEADLINES, TRANSACTIONS -> "0.2.0";
             case EXPIRY, REDIS -> "0.3.0";
             case LARGE_WRITES, SHARDS, MORE_REDIS -> "0.4.0";
+            case VERSION_0_5 -> "0.5.0";
             default -> throw new IllegalArgumentException("this version does not know level " + level);
         };
     }
