@@ -6,6 +6,7 @@ import dev.varve.backup.format.BackupFile;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.Description;
+import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.ShardFolder;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
@@ -300,9 +301,14 @@ public final class BackupCreation {
             return null;
         }
         // The description of the root comes last, and completes the backup.
-        for (Map.Entry<Integer, Description> each : descriptions.descendingMap().entrySet()) {
+        for (Map.Entry<Integer, Description> each :
+                descriptions.tailMap(0, false).descendingMap().entrySet()) {
             describe(repository.shard(each.getKey()), each.getValue(), locked);
         }
+        if (logs != null) {
+            requireLogs(repository, logs, backups, locked);
+        }
+        describe(repository.shard(0), descriptions.firstEntry().getValue(), locked);
         repository.requireExists();
         return backup;
     }
@@ -410,7 +416,7 @@ public final class BackupCreation {
         for (BackupFile file : hold.files()) {
             if (!listed.contains(file)
                     || damaged.contains(file.object())
-                    || !(needed.contains(file) || canOpen(repository, file))) {
+                    || !(needed.contains(file) || canOpen(repository, file.object()))) {
                 missing.add(file);
             }
         }
@@ -425,8 +431,8 @@ public final class BackupCreation {
         }
     }
 
-    private static boolean canOpen(OpenRepository repository, BackupFile file) throws IOException {
-        try (InputStream in = repository.read(file.object())) {
+    private static boolean canOpen(OpenRepository repository, String object) throws IOException {
+        try (InputStream in = repository.read(object)) {
             var _ = in.read();
             return true;
         } catch (DamagedObjectException e) {
@@ -438,13 +444,35 @@ public final class BackupCreation {
             throws IOException {
         Set<BackupFile> listed = repository.files().keySet();
         for (BackupFile file : description.files()) {
-            if (!listed.contains(file) && !canOpen(repository, file)) {
-                lock.keep(); // If the lock is lost, a prune has deleted the object, and that is the cause to name.
-                repository.requireExists();
-                throw new IOException("The object " + ShardFolder.path(repository.shard(), file.object())
-                        + " was deleted during the backup. Check that no lifecycle rule or cleanup job deletes objects"
-                        + " of the repository, and repeat the backup.");
+            if (!listed.contains(file)) {
+                require(repository, file.object(), lock);
             }
+        }
+    }
+
+    /** Checks the objects that a backup with shards needs besides files: the logs, and the shards' descriptions. */
+    private static void requireLogs(
+            OpenRepository repository, BackupLogs logs, Map<Integer, Backup> backups, RepositoryLock lock)
+            throws IOException {
+        for (Map.Entry<Integer, Backup> each : backups.entrySet()) {
+            OpenRepository group = repository.shard(each.getKey());
+            for (PieceName piece : logs.pieces(group.shard())) {
+                require(group, piece.object(), lock);
+            }
+            if (group.shard() != 0) {
+                require(group, each.getValue().name().object(), lock);
+            }
+        }
+    }
+
+    private static void require(OpenRepository repository, String object, RepositoryLock lock) throws IOException {
+        boolean exists = canOpen(repository, object);
+        lock.keep(); // If the lock is lost, a prune may have deleted the object, and that is the cause to name.
+        if (!exists) {
+            repository.requireExists();
+            throw new IOException("The object " + ShardFolder.path(repository.shard(), object)
+                    + " was deleted during the backup. Check that no lifecycle rule or cleanup job deletes objects"
+                    + " of the repository, and repeat the backup.");
         }
     }
 }

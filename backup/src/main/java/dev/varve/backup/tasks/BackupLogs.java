@@ -1,12 +1,14 @@
 package dev.varve.backup.tasks;
 
 import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.PieceName;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.source.UnavailableException;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
@@ -21,6 +23,7 @@ final class BackupLogs {
 
     private final ClusterArchiver archiver;
     private final TaskContext context;
+    private final Map<Integer, List<PieceName>> pieces = new HashMap<>();
     private Duration followed = Duration.ZERO;
 
     BackupLogs(OpenRepository repository, Destination destination, Nodes nodes, TaskContext context) {
@@ -40,7 +43,8 @@ final class BackupLogs {
      */
     void store(Map<Integer, Backup> checkpoints, long revision) throws IOException {
         context.progress().begin("Storing the logs of the shards", -1, ProgressListener.Unit.ITEMS);
-        checkpoints.forEach(archiver::restart);
+        checkpoints.forEach((shard, checkpoint) ->
+                pieces.put(shard, archiver.restart(shard, checkpoint).recordPieces()));
         var _ = archiver.settle(revision);
         followed = context.elapsed();
         context.progress().end();
@@ -61,6 +65,11 @@ final class BackupLogs {
             Pause.checkInterrupt();
         } while (archiver.isBehind() && !context.hasPassed(Downloads.PATIENCE, since));
         followed = context.elapsed();
+    }
+
+    /** Returns the pieces that continue the last checkpoint of a group. */
+    List<PieceName> pieces(int shard) {
+        return pieces.getOrDefault(shard, List.of());
     }
 
     /** Returns the groups whose log cannot be continued, as after a gap or a recovery. */

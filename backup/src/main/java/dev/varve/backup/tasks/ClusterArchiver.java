@@ -140,8 +140,10 @@ final class ClusterArchiver {
     }
 
     /** Leaves the timeline of a group, and begins one at a backup. No step may run meanwhile. */
-    void restart(int shard, Backup backup) {
-        add(shard).begin(backup);
+    LogArchiver restart(int shard, Backup backup) {
+        LogArchiver group = add(shard);
+        group.begin(backup);
+        return group;
     }
 
     LogArchiver root() {

@@ -78,6 +78,9 @@ final class LogArchiver {
 
     private volatile boolean continued;
 
+    /** The pieces that this archiver has stored; null unless it {@linkplain #recordPieces records} them. */
+    private @Nullable List<PieceName> stored;
+
     /** Makes an archiver without a timeline, for the group of the repository's objects. */
     LogArchiver(OpenRepository repository, Destination destination, Nodes nodes, Splits splits, TaskContext context) {
         this.repository = repository;
@@ -101,6 +104,13 @@ final class LogArchiver {
             position = point.end();
             writtenRevision.set(point.end().settledRevision());
         }
+    }
+
+    /** Starts to record the stored pieces. Returns the list, to which each step adds. No step may run meanwhile. */
+    List<PieceName> recordPieces() {
+        List<PieceName> pieces = new ArrayList<>();
+        stored = pieces;
+        return pieces;
     }
 
     int shard() {
@@ -341,6 +351,9 @@ final class LogArchiver {
         }
         repository.write(piece.name().object(), piece::writeTo);
         pending = null;
+        if (stored != null) {
+            stored.add(piece.name());
+        }
         links.forEach((child, link) -> splits.linked(child, link.backup()));
         writtenRevision.accumulateAndGet(piece.writtenRevision(), Math::max);
         lastPiece = piece.name();

@@ -43,6 +43,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The commands on a repository of a cluster with shards. */
 class ShardedRepositoryTest {
@@ -150,6 +152,22 @@ class ShardedRepositoryTest {
 
     private BackupStatus status() {
         return Objects.requireNonNull(first.status);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"log/.*", ".*2/log/.*", ".*3/backups/.*"})
+    void aBackupFailsIfAPieceOrADescriptionVanishesMeanwhile(String deleted) throws IOException {
+        shard();
+        Repository losing = new WatchedRepository(repository, clock).watchedBy(call -> {
+            if (call.matches("done " + deleted)) {
+                repository.delete(call.substring("done ".length()));
+            }
+        });
+
+        assertThatThrownBy(() -> create(losing)).hasMessageMatching("The object " + deleted + " was deleted during.*");
+
+        assertThat(open().backupNames()).isEmpty();
+        assertRestores(create().clusterRevision());
     }
 
     private List<String> objects(String folder) throws IOException {
