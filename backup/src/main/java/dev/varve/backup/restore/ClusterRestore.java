@@ -162,7 +162,8 @@ final class ClusterRestore {
                 frames.add(FrameKind.DELETE, false, Frames.SYSTEM, new byte[] {UserRows.KIND}, new byte[0]);
                 store.write(frames);
             }
-            DeadlineChanges deadlines = DeadlineChanges.apply(replayed, options.deadlines(), progress);
+            DeadlineChanges deadlines =
+                    DeadlineChanges.apply(replayed, options.deadlines(), shard != Descriptor.ROOT, progress);
             deletedKeys += deadlines.deletedKeys();
             expiringKeys += deadlines.expiringKeys();
             store.finishReplica(shard, incarnation, cluster.node());

@@ -23,6 +23,9 @@ import java.io.IOException;
 /**
  * Applies a {@link DeadlinePolicy} to a replayed store. A key expires only if its deadline is indexed, or has a row. A
  * row can be stale, so each is checked against its key.
+ *
+ * <p>A shard takes its time from the root once it runs, and the time of a log never goes back. So the clock of the
+ * restoring machine neither sets the time of a shard, nor deletes its keys. The cluster expires them.
  */
 final class DeadlineChanges {
 
@@ -34,8 +37,11 @@ final class DeadlineChanges {
     private final DeadlinePolicy policy;
     private final ProgressListener progress;
 
-    /** The cluster time of the store after its jump to the present. */
-    private long storeMicros;
+    /** The present cluster time, by the clock of this machine. */
+    private long nowMicros;
+
+    /** Deadlines up to this time have passed for certain. */
+    private long passedMicros;
 
     private FrameEncoder frames = new FrameEncoder(WRITE_BYTES);
     private long deletedKeys;
@@ -48,25 +54,25 @@ final class DeadlineChanges {
         this.progress = progress;
     }
 
-    static DeadlineChanges apply(ReplayedStore replayed, DeadlinePolicy policy, ProgressListener progress)
+    static DeadlineChanges apply(
+            ReplayedStore replayed, DeadlinePolicy policy, boolean isShard, ProgressListener progress)
             throws IOException {
         DeadlineChanges changes = new DeadlineChanges(replayed, policy, progress);
         StateMachine state = replayed.store().state();
         boolean hasIndexed = !state.deadlineIndex().isEmpty();
         if (hasIndexed || !SystemTable.DEADLINES.isEmpty(state)) {
             progress.begin("Checking deadlines", -1, ProgressListener.Unit.ITEMS);
-            changes.change(state, hasIndexed);
+            changes.change(state, hasIndexed, isShard);
         }
         return changes;
     }
 
-    private void change(StateMachine state, boolean hasIndexed) throws IOException {
-        storeMicros = store.jumpTo(replayed.nowMicros());
+    private void change(StateMachine state, boolean hasIndexed, boolean isShard) throws IOException {
+        nowMicros = isShard ? replayed.nowMicros() : store.jumpTo(replayed.nowMicros());
+        passedMicros = isShard ? replayed.momentMicros() : replayed.nowMicros();
         try (RangeReader rows = SystemTable.DEADLINES.rows(state)) {
             // The old rows go first. A stale row can have the same key as a new one.
-            byte[] end = policy == DeadlinePolicy.KEEP
-                    ? DeadlineRow.of(replayed.nowMicros() + 1)
-                    : SystemTable.DEADLINES.end();
+            byte[] end = policy == DeadlinePolicy.KEEP ? DeadlineRow.of(passedMicros + 1) : SystemTable.DEADLINES.end();
             store.write(SystemTable.DEADLINES.deleteBefore(end, new FrameEncoder(0)));
             for (RangeItem row = rows.next(); row != null; row = rows.next()) {
                 changeByRow(state, row.key(), rows.revision());
@@ -109,18 +115,20 @@ final class DeadlineChanges {
 
     private void changeKey(StateMachine state, byte[] key, IndexEntry entry, long revision) throws IOException {
         long deadline = entry.deadlineMicros();
-        long left = policy.leftMicros(deadline, replayed.momentMicros(), replayed.nowMicros());
+        long left = policy.leftMicros(deadline, replayed.momentMicros(), passedMicros);
         if (left <= 0) {
             add(FrameKind.DELETE, Frames.USER, key);
             if (entry.attributes()) {
                 deleteRows(state, key, revision);
             }
             deletedKeys += deadline > replayed.momentMicros() ? 1 : 0; // The others had already ended at the moment.
+        } else if (policy == DeadlinePolicy.KEEP && deadline <= nowMicros) {
+            deletedKeys++; // It expires when the shard starts, unless the clock of this machine is ahead.
         } else {
             expiringKeys++;
             if (policy == DeadlinePolicy.EXTEND) {
                 StateMachine.Found found = requireNonNull(state.get(Frames.USER, key, revision, false));
-                long extended = storeMicros + left;
+                long extended = nowMicros + left;
                 frames.put(frames.frames() == 0, Frames.USER, key, found.value(), extended, entry.marks());
                 if (!entry.isIndexed()) {
                     add(FrameKind.PUT, Frames.SYSTEM, DeadlineRow.of(extended, key));
@@ -162,7 +170,7 @@ final class DeadlineChanges {
         }
     }
 
-    /** The keys that existed at the moment, and were deleted. */
+    /** The keys that existed at the moment, and were deleted or expire when their shard starts. */
     long deletedKeys() {
         return deletedKeys;
     }

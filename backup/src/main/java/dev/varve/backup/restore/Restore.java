@@ -96,7 +96,7 @@ public final class Restore {
             StoreRestore store = replayed.store();
             int users = countUsers(store.state());
             deleteRows(store, options.dropUsers());
-            DeadlineChanges deadlines = DeadlineChanges.apply(replayed, options.deadlines(), progress);
+            DeadlineChanges deadlines = DeadlineChanges.apply(replayed, options.deadlines(), false, progress);
             long incarnation = store.state().manifestState().identity().incarnation();
             store.finish();
             return new RestoreResult(

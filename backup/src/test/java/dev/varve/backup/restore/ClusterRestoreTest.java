@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.DirectoryRepository;
@@ -27,6 +28,8 @@ import dev.varve.storage.StoreOptions;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.files.Founding;
 import dev.varve.storage.files.NodeRestore;
+import dev.varve.storage.format.DeadlineRow;
+import dev.varve.storage.format.Frames;
 import dev.varve.storage.io.Environment;
 import dev.varve.testkit.CheckedStore;
 import dev.varve.testkit.SimulatedClock;
@@ -52,6 +55,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Restores of a cluster with shards onto simulated machines, compared with the model of its writes. */
 @Timeout(600)
@@ -172,6 +177,36 @@ class ClusterRestoreTest {
             assertThat(keys.put(new String(entry.key(), UTF_8), new String(entry.value(), UTF_8)))
                     .as("a key in two stores")
                     .isNull();
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"KEEP", "EXTEND"})
+    void aClockThatIsAheadNeitherSetsTheTimeOfAShardNorDeletesItsKeys(DeadlinePolicy policy) throws IOException {
+        start();
+        long deadline = Times.micros(clock.instant().plus(Duration.ofMinutes(30)));
+        cluster.putExpiring("b", deadline);
+        cluster.putExpiring("o", deadline);
+        write();
+        archive();
+        archive();
+        clock.setForward(Duration.ofHours(1));
+        SimulatedEnvironment target = newMachine();
+
+        RestoreResult result =
+                restore(target, new RestoreOptions(Moment.LATEST, policy, false), new NewCluster(NODES, "y", "id"));
+
+        assertThat(requireNonNull(result).deletedKeys()).isEqualTo(policy == DeadlinePolicy.KEEP ? 1 : 0);
+        Path path = NodeRestore.stores(target.environment(), DATA).getFirst();
+        try (Store store = Store.member(path, SMALL, target.environment(), () -> new Founding("", 0, false))) {
+            StateMachine state = store.state();
+            byte[] key = (state.shard() == 1 ? "b" : "o").getBytes(UTF_8);
+            long kept = requireNonNull(state.entry(Frames.USER, key, false)).deadlineMicros();
+            assertThat(state.log().state().timeMicros()).isLessThan(deadline);
+            assertThat(kept).isGreaterThanOrEqualTo(deadline);
+            assertThat(state.entry(Frames.SYSTEM, DeadlineRow.of(kept, key), false))
+                    .as("the row by which the cluster expires the key")
+                    .isNotNull();
         }
     }
 

@@ -25,6 +25,7 @@ import dev.varve.storage.files.Founding;
 import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.CommitRevision;
+import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.Epochs;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
@@ -351,6 +352,14 @@ public final class ShardedStores implements AutoCloseable {
             // All steps at once.
         }
         return write.revision;
+    }
+
+    /** Puts a key with a deadline. The model of the writes does not get it. */
+    public void putExpiring(String key, long deadlineMicros) throws IOException {
+        FrameEncoder frames = new FrameEncoder(0);
+        frames.put(true, Frames.USER, bytes(key), bytes(key), deadlineMicros, 0);
+        byte[] row = DeadlineRow.of(deadlineMicros, bytes(key));
+        groupOf(key).write(add(frames, FrameKind.PUT, Frames.SYSTEM, row, new byte[0]), 0);
     }
 
     /** Returns a write whose steps are still to be taken; null if another one has a key of it. */

@@ -130,11 +130,14 @@ final class RestoreReport {
         String passed = deleted == 1
                 ? ": its time has passed. --deadlines extend restores it"
                 : ": their time has passed. --deadlines extend restores them";
+        String expire = Reports.count(deleted, "key") + (deleted == 1 ? " expires" : " expire")
+                + " at the start, if this machine's clock is right. --deadlines extend prevents that";
+        String late = deleted == 0 ? gone : result.share() == null ? gone + passed : expire;
         String revoked = kept == 1
                 ? ", even if it was deleted since. --deadlines drop deletes it"
                 : ", even if they were deleted since. --deadlines drop deletes them";
         return switch (policy) {
-            case KEEP -> List.of(gone + (deleted == 0 ? "" : passed), stay + (kept == 0 ? "" : revoked));
+            case KEEP -> List.of(late, stay + (kept == 0 ? "" : revoked));
             case EXTEND -> List.of(stay + " for the time that was left then" + revoked);
             case DROP -> List.of(gone + ": all that had a deadline");
         };

@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -22,6 +23,9 @@ final class RestoredReplicas {
     private static final long ROUND_NANOS = TimeUnit.SECONDS.toNanos(2);
     private static final long WAIT_MILLIS = 100;
     private static final long RETRY_MILLIS = 5000;
+
+    /** A smaller difference between the clocks is not worth a warning. */
+    private static final long CLOCK_SECONDS = 10;
 
     private final Set<Integer> left;
     private final NodeParts node;
@@ -87,6 +91,10 @@ final class RestoredReplicas {
         if (verdict == ShardPlaces.Restored.AWAITED) {
             node.directories().adopt(shard);
             logger.info("starting the restored replica of shard {}", shard);
+            String clock = clockWarning(shard, node.environment().wallMicros() - root.micros());
+            if (clock != null) {
+                logger.warn("{}", clock);
+            }
             host.split(shard, false);
         } else if (verdict == ShardPlaces.Restored.OUTDATED) {
             logger.warn(
@@ -96,5 +104,16 @@ final class RestoredReplicas {
             node.directories().discard(shard);
         }
         return verdict != ShardPlaces.Restored.UNKNOWN;
+    }
+
+    /** Returns the warning for a machine whose wall clock is so far ahead of the cluster time, or null. */
+    static @Nullable String clockWarning(int shard, long aheadMicros) {
+        long seconds = TimeUnit.MICROSECONDS.toSeconds(Math.abs(aheadMicros));
+        return seconds < CLOCK_SECONDS
+                ? null
+                : "the clock of this machine is " + seconds + " s " + (aheadMicros > 0 ? "ahead of" : "behind")
+                        + " the cluster's time. The restored shard " + shard
+                        + " goes by the cluster's time, but deadlines"
+                        + " from --deadlines extend are off by that much. Check the clocks with 'varve doctor'";
     }
 }
