@@ -68,7 +68,7 @@ public final class ShardRouter {
         this.calls = new LeaderCalls(shards, host, leaders, readPlaces, ticker, waitingThreads, readThreads);
         this.drain = new RootDrain<>(
                 () -> root().requests.router().hasUnanswered(), task -> calls.later(task, DRAIN_MILLIS), order::submit);
-        host.findLeadersBy(this::knowsLeader);
+        host.findLeadersBy(this::knowsLeader, shard -> leader(shard) != null);
         host.listen(new ShardHost.Listener() {
             @Override
             public void started(ShardReplica replica) {

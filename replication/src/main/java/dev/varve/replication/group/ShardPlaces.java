@@ -11,6 +11,11 @@ public interface ShardPlaces {
     /** Returns the nodes that have a replica of a shard, or are about to get one. */
     List<String> nodes(int shard);
 
+    /** Returns the {@link #nodes} of a shard without the target of a move. */
+    default List<String> voters(int shard) {
+        return nodes(shard);
+    }
+
     /** What the catalogue says about the restored store of a shard. */
     enum Restored {
         /** The shard has had no replica since the restore. */

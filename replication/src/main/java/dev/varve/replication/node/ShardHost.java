@@ -18,6 +18,7 @@ import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.OwnedThread;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -27,6 +28,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.IntPredicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -65,6 +67,7 @@ public final class ShardHost {
     private final Map<Class<?>, Object> attachments = new ConcurrentHashMap<>();
     private volatile @Nullable Port port;
     private volatile BooleanSupplier knowsLeader = () -> false;
+    private volatile IntPredicate hasLeader = _ -> false;
 
     /** Null until the root has started on the present port. No shard starts before. Written under the monitor. */
     private volatile @Nullable RootView root;
@@ -72,10 +75,7 @@ public final class ShardHost {
     /** Whether the tasks of a sharded node run on the present port. Written under the monitor. */
     private volatile boolean sharded;
 
-    /** Whether the node was sharded when its root started. A node that applies the first split is ready already. */
-    private volatile boolean startedSharded;
-
-    private volatile StartingReplicas starting = new StartingReplicas(List.of());
+    private volatile StartingReplicas starting = new StartingReplicas();
 
     /** The shards whose restored stores had never run when the root started. */
     @GuardedBy("this")
@@ -184,9 +184,10 @@ public final class ShardHost {
         places.catalogue = catalogue;
     }
 
-    /** Sets the supplier for {@link #knowsLeader}. */
-    public void findLeadersBy(BooleanSupplier router) {
-        knowsLeader = router;
+    /** Sets the supplier for {@link #knowsLeader}, and the same test for one shard. Neither may block. */
+    public void findLeadersBy(BooleanSupplier ofAnyShard, IntPredicate ofShard) {
+        knowsLeader = ofAnyShard;
+        hasLeader = ofShard;
     }
 
     /** Returns whether this node knows the leader of some shard. It then serves clients while the root has none. */
@@ -462,8 +463,7 @@ public final class ShardHost {
         List<Integer> found = node.directories().list();
         if (view == null) {
             restored = node.directories().restored();
-            starting = new StartingReplicas(found);
-            startedSharded = splitBefore || !found.isEmpty() || !restored.isEmpty();
+            starting = new StartingReplicas();
         }
         if (splitBefore || !found.isEmpty()) {
             beSharded();
@@ -471,17 +471,13 @@ public final class ShardHost {
         for (int shard : found) {
             start(shard, false);
         }
-        if (view == null) {
-            watch(starting);
-        }
     }
 
-    /** A node without the time may be cut off, so its replicas cannot tell whether their shards have leaders. */
-    private void watch(StartingReplicas replicas) {
-        RaftTransport transport = Objects.requireNonNull(port).transport;
+    /** A node without the time may have an old catalogue, or be cut off from the leaders of the shards. */
+    private void watch(StartingReplicas replicas, RaftTransport transport) {
         transport.repeat(() -> replicas.isDone() || transport.isClosed(), StartingReplicas.LOOK_MILLIS, () -> {
             if (hasTime()) {
-                node.blocking().execute(() -> replicas.look(this::report));
+                node.blocking().execute(() -> replicas.look(new OwnShards()));
             }
         });
     }
@@ -503,6 +499,7 @@ public final class ShardHost {
         if (!sharded && open != null && view != null) {
             sharded = true;
             new RestoredReplicas(restored, node, this, view, open.transport).start();
+            watch(starting, open.transport);
             open.transport.schedule(
                     () -> {
                         view.askForTime(open.transport);
@@ -552,9 +549,14 @@ public final class ShardHost {
     /** Returns why this node is not ready although its root is, or null. */
     @Nullable
     String unready() {
-        return startedSharded && !hasTime()
-                ? "the node waits for the leader of the root to log the time"
-                : starting.unready();
+        StartingReplicas replicas = starting;
+        RootReplica replica = rootReplica();
+        if (replica != null && !sharded && !replica.store().state().isSharded()) {
+            replicas.awaitNone();
+        }
+        return replicas.isDone() || hasTime()
+                ? replicas.unready()
+                : "the node waits for the leader of the root to log the time";
     }
 
     /** Hands over all groups that this node leads, in parallel, and waits for the transfers. */
@@ -598,6 +600,32 @@ public final class ShardHost {
         }
     }
 
+    private final class OwnShards implements StartingReplicas.Shards {
+
+        @Override
+        public Collection<Integer> all() {
+            synchronized (ShardHost.this) { // See reports().
+                return Stream.concat(places.shards().stream(), shards.keySet().stream())
+                        .toList();
+            }
+        }
+
+        @Override
+        public boolean votesIn(int shard) {
+            return places.voters(shard).contains(node());
+        }
+
+        @Override
+        public @Nullable ReplicaReport report(int shard) {
+            return ShardHost.this.report(shard);
+        }
+
+        @Override
+        public boolean hasLeader(int shard) {
+            return hasLeader.test(shard);
+        }
+    }
+
     /** The catalogue, or else the replicas on this node. */
     private final class Places implements ShardPlaces {
 
@@ -626,6 +654,12 @@ public final class ShardHost {
                                     replica.peers().configuration().learners().stream())
                             .map(MessageIds::node)
                             .toList();
+        }
+
+        @Override
+        public List<String> voters(int shard) {
+            ShardPlaces known = catalogue;
+            return known == null ? List.of() : known.voters(shard);
         }
 
         @Override

@@ -254,6 +254,14 @@ public final class Catalogue implements ShardPlaces {
         return List.copyOf(nodes);
     }
 
+    @Override
+    public List<String> voters(int shard) {
+        Listed row = listed.get(shard);
+        return row == null
+                ? nodes(shard)
+                : row.voters.stream().map(MessageIds::node).toList();
+    }
+
     /** Returns how many replicas a node has when the running jobs have added theirs. */
     public int replicasOn(String node) {
         return (int) ids.stream().filter(shard -> nodes(shard).contains(node)).count();

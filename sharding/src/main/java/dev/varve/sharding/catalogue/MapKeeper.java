@@ -220,6 +220,11 @@ public final class MapKeeper implements ShardPlaces {
     }
 
     @Override
+    public List<String> voters(int shard) {
+        return catalogue().voters(shard);
+    }
+
+    @Override
     public Restored restored(int shard) {
         Catalogue.Listed row = unreadable ? null : catalogue().listed(shard);
         if (row == null) {

@@ -212,6 +212,24 @@ class ShardJobsTest {
         }
     }
 
+    @Test
+    void aNodeWithAnEmptyDiskIsReadyOnlyWhenItVotesInItsShards() throws Exception {
+        try (SimulatedCluster cluster = new SimulatedCluster(3).begin()) {
+            cluster.enable();
+            cluster.putEverywhere("before");
+            for (String name : List.of("c", "b")) {
+                cluster.stop(List.of(name));
+                cluster.wipe(name);
+                cluster.start(List.of(name));
+                cluster.until(name + " is ready", () -> cluster.node(name).unready() == null);
+                assertThat(cluster.node(name).shards().reports())
+                        .singleElement()
+                        .matches(report -> report.voters().contains(report.member()));
+            }
+            cluster.verify();
+        }
+    }
+
     private static List<Integer> refilled(SimulatedCluster cluster) {
         return cluster.catalogue().jobs().stream()
                 .filter(job -> job.kind() == Job.Kind.REFILL && job.step() == Step.DONE)
