@@ -27,6 +27,7 @@ final class BodyTimeout<T> implements BodySubscriber<T>, Flow.Subscription {
 
     private final BodySubscriber<T> body;
     private final Duration timeout;
+    private final Waiter waiter;
 
     /** Guarded by this. */
     private Flow.@Nullable Subscription source;
@@ -43,9 +44,10 @@ final class BodyTimeout<T> implements BodySubscriber<T>, Flow.Subscription {
     /** Guarded by this. */
     private boolean ended;
 
-    BodyTimeout(BodySubscriber<T> body, Duration timeout) {
+    BodyTimeout(BodySubscriber<T> body, Duration timeout, Waiter waiter) {
         this.body = body;
         this.timeout = timeout;
+        this.waiter = waiter;
     }
 
     @Override
@@ -67,7 +69,7 @@ final class BodyTimeout<T> implements BodySubscriber<T>, Flow.Subscription {
         synchronized (this) {
             from = source;
             if (wanted == 0) {
-                sinceNanos = System.nanoTime();
+                sinceNanos = waiter.nanoTime();
             }
             wanted = buffers > Long.MAX_VALUE - wanted ? Long.MAX_VALUE : wanted + buffers;
             if (!ended && watch == null) {
@@ -83,7 +85,7 @@ final class BodyTimeout<T> implements BodySubscriber<T>, Flow.Subscription {
     public synchronized void onNext(List<ByteBuffer> buffers) {
         if (!ended) {
             wanted -= wanted == Long.MAX_VALUE ? 0 : 1;
-            sinceNanos = System.nanoTime();
+            sinceNanos = waiter.nanoTime();
             body.onNext(buffers);
         }
     }
@@ -141,7 +143,7 @@ final class BodyTimeout<T> implements BodySubscriber<T>, Flow.Subscription {
             if (ended || wanted == 0) {
                 return; // The next request schedules another check.
             }
-            long left = timeout.toNanos() - (System.nanoTime() - sinceNanos);
+            long left = timeout.toNanos() - (waiter.nanoTime() - sinceNanos);
             if (left > 0) {
                 watch(left);
                 return;

@@ -30,6 +30,7 @@ final class Probes {
     private static final Duration QUIET_MAX = Duration.ofSeconds(2);
 
     private final HttpClient http;
+    private final Waiter waiter;
 
     /** How long a response may be late before each probe. */
     private final Duration quiet;
@@ -39,11 +40,12 @@ final class Probes {
 
     private final Map<URI, CompletableFuture<Boolean>> running = new ConcurrentHashMap<>();
 
-    Probes(HttpClient http, ClientOptions options, int servers) {
+    Probes(HttpClient http, ClientOptions options, int servers, Waiter waiter) {
         BinaryOperator<Duration> min = BinaryOperator.minBy(Comparator.naturalOrder());
         // Even if all servers but one hang, a part of the timeout is left for that one.
         Duration part = options.requestTimeout().dividedBy(2L * servers).plusMillis(1);
         this.http = http;
+        this.waiter = waiter;
         this.quiet = min.apply(part, QUIET_MAX);
         this.timeout = min.apply(part, options.connectTimeout());
     }
@@ -77,7 +79,7 @@ final class Probes {
         CompletableFuture<HttpResponse<T>> response = new CompletableFuture<>();
         Thread sender = Thread.ofVirtual().name("varve-request").start(() -> {
             try {
-                response.complete(http.send(request, handler));
+                response.complete(waiter.send(http, request, handler));
             } catch (Throwable e) {
                 response.completeExceptionally(e);
             }
@@ -125,8 +127,8 @@ final class Probes {
         try {
             HttpRequest request = HttpRequest.newBuilder(page).timeout(timeout).build();
             BodyHandler<Void> handler =
-                    head -> new BodyTimeout<>(BodyHandlers.discarding().apply(head), timeout);
-            return http.send(request, handler).statusCode() < 500;
+                    head -> new BodyTimeout<>(BodyHandlers.discarding().apply(head), timeout, waiter);
+            return waiter.send(http, request, handler).statusCode() < 500;
         } catch (IOException | InterruptedException e) {
             return false;
         }

@@ -37,6 +37,7 @@ final class Servers implements AutoCloseable {
     private final HttpClient http;
     private final List<URI> urls;
     private final ClientOptions options;
+    private final Waiter waiter;
     private final Probes probes;
 
     /** The index of the server that responded last. If that one has failed since, the index of the next server. */
@@ -48,9 +49,10 @@ final class Servers implements AutoCloseable {
     /** The secret that the next request is sent with, or null. */
     private volatile @Nullable String secret;
 
-    Servers(List<URI> urls, ClientOptions options) {
+    Servers(List<URI> urls, ClientOptions options, Waiter waiter) {
         this.urls = List.copyOf(urls);
         this.options = options;
+        this.waiter = waiter;
         this.secret = options.secret();
         HttpClient.Builder builder = HttpClient.newBuilder()
                 .version(HttpClient.Version.HTTP_1_1)
@@ -60,7 +62,7 @@ final class Servers implements AutoCloseable {
             builder.sslContext(options.tls());
         }
         this.http = builder.build();
-        this.probes = new Probes(http, options, urls.size());
+        this.probes = new Probes(http, options, urls.size(), waiter);
     }
 
     /**
@@ -124,7 +126,7 @@ final class Servers implements AutoCloseable {
     private <T> Response<T> send(
             Call call, BodyHandler<T> handler, int first, boolean impatient, @Nullable String sent) {
         Duration patience = call.patience() == null ? options.requestTimeout() : call.patience();
-        BodyHandler<T> timed = head -> new BodyTimeout<>(handler.apply(head), patience);
+        BodyHandler<T> timed = head -> new BodyTimeout<>(handler.apply(head), patience, waiter);
         IOException unreachable = null;
         URI failed = urls.get(first);
         for (int i = 0; i < urls.size(); i++) {
@@ -137,8 +139,9 @@ final class Servers implements AutoCloseable {
                     continue;
                 }
                 HttpRequest request = request(base, call, sent);
-                HttpResponse<T> response =
-                        impatient ? probes.send(request, timed, healthPage(base, call)) : http.send(request, timed);
+                HttpResponse<T> response = impatient
+                        ? probes.send(request, timed, healthPage(base, call))
+                        : waiter.send(http, request, timed);
                 preferred = server;
                 reached = true;
                 return new Response<>(server, response);
@@ -219,7 +222,7 @@ final class Servers implements AutoCloseable {
             HttpRequest request =
                     request(HostNames.reachable(ServerUrls.withoutTls(server)), Call.get(Routes.LIVEZ), null);
             // Servers with TLS respond to a plain request with status 400.
-            return http.send(request, BodyHandlers.discarding()).statusCode() != 400;
+            return waiter.send(http, request, BodyHandlers.discarding()).statusCode() != 400;
         } catch (IOException e) {
             return false;
         } catch (InterruptedException e) {

@@ -56,7 +56,7 @@ final class Transport implements AutoCloseable {
     private volatile boolean closed;
 
     Transport(List<URI> urls, ClientOptions options, Waiter waiter) {
-        this.servers = new Servers(urls, options);
+        this.servers = new Servers(urls, options, waiter);
         this.options = options;
         this.waiter = waiter;
     }

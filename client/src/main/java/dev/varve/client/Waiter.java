@@ -1,10 +1,15 @@
 package dev.varve.client;
 
+import java.io.IOException;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandler;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
-/** Provides time and pauses, so that tests can replace both. */
+/** Provides time, pauses and the wait for a response, so that tests can replace them. */
 interface Waiter {
 
     /** Returns a waiter with the clock of this machine. */
@@ -38,4 +43,10 @@ interface Waiter {
 
     /** Makes all sleeping threads check whether their pause has ended. */
     default void wake() {}
+
+    /** Sends a request, and waits for its response until the request's timeout. */
+    default <T> HttpResponse<T> send(HttpClient http, HttpRequest request, BodyHandler<T> handler)
+            throws IOException, InterruptedException {
+        return http.send(request, handler);
+    }
 }

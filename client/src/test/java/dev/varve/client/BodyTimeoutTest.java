@@ -69,7 +69,8 @@ class BodyTimeoutTest {
 
     @Test
     void aBodyThatComesIsTheBody() {
-        BodyTimeout<String> body = new BodyTimeout<>(BodySubscribers.ofString(US_ASCII), Duration.ofMinutes(1));
+        BodyTimeout<String> body =
+                new BodyTimeout<>(BodySubscribers.ofString(US_ASCII), Duration.ofMinutes(1), Waiter.system());
         body.onSubscribe(new Source());
         body.onNext(bytes("ab"));
         body.onNext(bytes("c"));
@@ -80,7 +81,8 @@ class BodyTimeoutTest {
     @Test
     void aSourceThatSendsNothingMoreIsCancelledAndTheBodyFails() {
         Source source = new Source();
-        BodyTimeout<String> body = new BodyTimeout<>(BodySubscribers.ofString(US_ASCII), Duration.ofMillis(20));
+        BodyTimeout<String> body =
+                new BodyTimeout<>(BodySubscribers.ofString(US_ASCII), Duration.ofMillis(20), Waiter.system());
         body.onSubscribe(source);
         body.onNext(bytes("ab"));
         assertThatThrownBy(() -> body.getBody().toCompletableFuture().get())
@@ -96,14 +98,14 @@ class BodyTimeoutTest {
     void timeCountsOnlyWhileBytesAreAskedFor() {
         Slow slow = new Slow();
         Duration timeout = Duration.ofMillis(20);
-        BodyTimeout<String> body = new BodyTimeout<>(slow, timeout);
+        BodyTimeout<String> body = new BodyTimeout<>(slow, timeout, Waiter.system());
         body.onSubscribe(new Source());
         synchronized (body) { // Its timer cannot act between the two.
             slow.subscription.join().request(1);
             body.onNext(bytes("ab"));
         }
         // Another body with the same timeout fails in the meantime, so this one would have failed as well.
-        BodyTimeout<String> other = new BodyTimeout<>(BodySubscribers.ofString(US_ASCII), timeout);
+        BodyTimeout<String> other = new BodyTimeout<>(BodySubscribers.ofString(US_ASCII), timeout, Waiter.system());
         other.onSubscribe(new Source());
         assertThatThrownBy(() -> other.getBody().toCompletableFuture().get())
                 .hasCauseInstanceOf(HttpTimeoutException.class);
@@ -117,7 +119,8 @@ class BodyTimeoutTest {
         ReferenceQueue<Object> forgotten = new ReferenceQueue<>();
         List<Reference<?>> kept = new ArrayList<>();
         for (int i = 0; i < 4; i++) {
-            BodyTimeout<String> body = new BodyTimeout<>(BodySubscribers.ofString(US_ASCII), Duration.ofMinutes(10));
+            BodyTimeout<String> body =
+                    new BodyTimeout<>(BodySubscribers.ofString(US_ASCII), Duration.ofMinutes(10), Waiter.system());
             kept.add(new PhantomReference<>(body, forgotten));
             body.onSubscribe(new Source());
             body.onNext(bytes("ab"));
@@ -138,7 +141,8 @@ class BodyTimeoutTest {
 
     @Test
     void aFailureOfTheSourceIsPassedOnOnce() {
-        BodyTimeout<String> body = new BodyTimeout<>(BodySubscribers.ofString(US_ASCII), Duration.ofMinutes(1));
+        BodyTimeout<String> body =
+                new BodyTimeout<>(BodySubscribers.ofString(US_ASCII), Duration.ofMinutes(1), Waiter.system());
         body.onSubscribe(new Source());
         body.onError(new IllegalStateException("broken"));
         body.onError(new IllegalStateException("again"));

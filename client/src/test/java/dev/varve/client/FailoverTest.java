@@ -37,7 +37,9 @@ class FailoverTest {
     private static final ClientOptions PATIENT =
             new ClientOptions(Duration.ofSeconds(2), Duration.ofMinutes(5), Duration.ofSeconds(10));
 
-    private static final ClientOptions QUICK = ClientOptions.defaults().withRequestTimeout(Duration.ofSeconds(2));
+    private static final ClientOptions QUICK = ClientOptions.defaults().withRequestTimeout(Duration.ofMillis(500));
+
+    private final PatientWaiter waiter = new PatientWaiter();
 
     static Stream<Named<Consumer<VarveClient>>> calls() {
         return Stream.of(
@@ -53,8 +55,8 @@ class FailoverTest {
         return new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
     }
 
-    private static String url(ServerSocket socket) {
-        return "http://127.0.0.1:" + socket.getLocalPort();
+    private String url(ServerSocket socket) {
+        return waiter.silent("http://127.0.0.1:" + socket.getLocalPort());
     }
 
     @ParameterizedTest
@@ -62,7 +64,7 @@ class FailoverTest {
     void aServerThatHangsCountsAsAway(Consumer<VarveClient> call) throws IOException {
         try (ServerSocket hanging = hanging();
                 ScriptedServer well = new ScriptedServer(OK);
-                VarveClient client = VarveClient.connect(url(hanging) + "," + well.url(), QUICK)) {
+                VarveClient client = waiter.connect(url(hanging) + "," + well.url(), QUICK)) {
             call.accept(client);
             assertThat(well.requests()).hasSize(1);
         }
@@ -73,20 +75,19 @@ class FailoverTest {
         try (ClosedPort down = new ClosedPort();
                 ServerSocket hanging = hanging();
                 ScriptedServer well = new ScriptedServer(OK);
-                VarveClient client = VarveClient.connect(down.url() + "," + url(hanging) + "," + well.url(), PATIENT)) {
+                VarveClient client = waiter.connect(down.url() + "," + url(hanging) + "," + well.url(), PATIENT)) {
             assertThat(client.increment(KEY, 1)).isEqualTo(1);
         }
     }
 
     @Test
     void aSlowRequestStaysWithAServerThatAnswersProbes() throws Exception {
-
-        try (ScriptedServer slow = ScriptedServer.stalling("", OK);
+        try (ScriptedServer slow = ScriptedServer.stalling("");
                 ScriptedServer other = new ScriptedServer(OK);
-                VarveClient client = VarveClient.connect(slow.url() + "," + other.url())) {
+                VarveClient client = waiter.connect(slow.url() + "," + other.url())) {
             CompletableFuture<Long> counted = client.async().increment(KEY, 1);
-            slow.awaitRequests(2);
-            assertThat(slow.requests().getLast()).startsWith("GET /livez ");
+            slow.awaitRequests(1);
+            assertThat(slow.awaitProbe()).startsWith("GET /livez ");
             slow.send(0, answer("200 OK", "", "7"));
             assertThat(counted.get()).isEqualTo(7);
         }
@@ -102,10 +103,10 @@ class FailoverTest {
         assertFailsIfAllServersHang(client -> client.watch(KEY, null).close(), InterruptedAnswerException.class);
     }
 
-    private static void assertFailsIfAllServersHang(Consumer<VarveClient> call, Class<?> failure) throws IOException {
+    private void assertFailsIfAllServersHang(Consumer<VarveClient> call, Class<?> failure) throws IOException {
         try (ServerSocket first = hanging();
                 ServerSocket second = hanging();
-                VarveClient client = VarveClient.connect(url(first) + "," + url(second), QUICK)) {
+                VarveClient client = waiter.connect(url(first) + "," + url(second), QUICK)) {
             assertThatThrownBy(() -> call.accept(client)).isInstanceOf(failure);
         }
     }
@@ -113,9 +114,9 @@ class FailoverTest {
     @ParameterizedTest
     @MethodSource("calls")
     void aGatewayWithoutItsServerCountsAsAway(Consumer<VarveClient> call) throws IOException {
-        try (ScriptedServer gateway = new ScriptedServer(NGINX);
+        try (ScriptedServer gateway = new ScriptedServer(NGINX).withHealth(NGINX);
                 ScriptedServer well = new ScriptedServer(OK);
-                VarveClient client = VarveClient.connect(gateway.url() + "," + well.url())) {
+                VarveClient client = waiter.connect(gateway.url() + "," + well.url())) {
             call.accept(client);
             assertThat(well.requests()).hasSize(1);
         }
@@ -124,8 +125,8 @@ class FailoverTest {
     @Test
     void theErrorOfAGatewayIsShownWithoutItsHtml() throws IOException {
         try (ScriptedServer gateway = new ScriptedServer(NGINX);
-                VarveClient client = VarveClient.connect(
-                        gateway.url(), ClientOptions.defaults().withRetryFor(Duration.ZERO))) {
+                VarveClient client =
+                        waiter.connect(gateway.url(), ClientOptions.defaults().withRetryFor(Duration.ZERO))) {
             assertThatThrownBy(() -> client.get(KEY))
                     .isInstanceOf(OverloadedException.class)
                     .hasMessageContainingAll("502 Bad Gateway", "A gateway at 127.0.0.1")
@@ -141,7 +142,7 @@ class FailoverTest {
                         NGINX,
                         answer("404 Not Found", "", "404 page not found"),
                         answer("200 OK", "", change));
-                VarveClient client = VarveClient.connect(gateway.url());
+                VarveClient client = waiter.connect(gateway.url());
                 Watch watch = client.watch(KEY, "7-1")) {
             assertThat(requireNonNull(watch.next()).revision()).isEqualTo("7-2");
         }

@@ -17,6 +17,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Execution(ExecutionMode.CONCURRENT)
 class PrefixCopyTest {
 
+    private final PatientWaiter waiter = new PatientWaiter();
+
     private static String entries(String entries, String revision) {
         return answer(
                 "200 OK",
@@ -38,12 +40,13 @@ class PrefixCopyTest {
     void itSaysWhenItsConnectionIsSilentAndFailsWithItsClient() throws Exception {
         try (ScriptedServer server =
                 ScriptedServer.stalling(entries(entry("a", "1"), "7-1"), "HTTP/1.1 200 OK\r\n\r\n", "")) {
-            VarveClient client = VarveClient.connect(
-                    server.url(), ClientOptions.defaults().withRequestTimeout(Duration.ofSeconds(3)));
+            VarveClient client =
+                    waiter.connect(server.url(), ClientOptions.defaults().withRequestTimeout(Duration.ofSeconds(3)));
             PrefixCopy copy = client.copy(new byte[0]);
             while (!copy.isConnected()) {
                 Thread.sleep(1); // Ends with an exception when the test has taken too long.
             }
+            waiter.runWhile(() -> true);
             server.awaitRequests(3);
             assertThat(copy.isConnected()).isFalse();
             assertThat(text(copy)).containsOnlyKeys("a");
@@ -63,7 +66,7 @@ class PrefixCopyTest {
                         entries(entry("a", "1") + "," + entry("b", "2"), "7-1"),
                         changes,
                         entries(entry("b", "4") + "," + entry("d", "5"), "7-9"));
-                VarveClient client = VarveClient.connect(server.url());
+                VarveClient client = waiter.connect(server.url());
                 PrefixCopy copy = client.copy(new byte[0])) {
             while (!text(copy).equals(Map.of("b", "4", "d", "5"))) {
                 Thread.sleep(1); // Ends with an exception when the test has taken too long.

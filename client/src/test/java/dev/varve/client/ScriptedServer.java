@@ -3,7 +3,6 @@ package dev.varve.client;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
@@ -13,10 +12,14 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Queue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
 
 /**
  * Accepts one request per connection and sends the next scripted response. Then it closes the connection, or leaves it
  * open without more data if it is stalling.
+ *
+ * <p>A client sends a probe whenever a response is late. So probes are not part of the script, nor of the requests.
  */
 final class ScriptedServer implements AutoCloseable {
 
@@ -27,7 +30,14 @@ final class ScriptedServer implements AutoCloseable {
     private final List<String> heads = Collections.synchronizedList(new ArrayList<>());
 
     private final List<Socket> accepted = Collections.synchronizedList(new ArrayList<>());
+
+    /** The connection of each request. */
+    private final List<Socket> scripted = Collections.synchronizedList(new ArrayList<>());
+
+    private final BlockingQueue<String> probes = new LinkedBlockingQueue<>();
     private final boolean stalls;
+    private final Thread thread;
+    private volatile String health = answer("200 OK", "", "");
 
     ScriptedServer(String... answers) throws IOException {
         this(false, answers);
@@ -42,12 +52,18 @@ final class ScriptedServer implements AutoCloseable {
         this.stalls = stalls;
         this.answers.addAll(List.of(answers));
         socket = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
-        Thread.ofVirtual().start(this::serve);
+        thread = Thread.ofVirtual().start(this::serve);
     }
 
     static String answer(String status, String headers, String body) {
         return "HTTP/1.1 " + status + "\r\n" + headers + "Content-Length: "
                 + body.getBytes(StandardCharsets.UTF_8).length + "\r\nConnection: close\r\n\r\n" + body;
+    }
+
+    /** Sets the response to probes. */
+    ScriptedServer withHealth(String response) {
+        health = response;
+        return this;
     }
 
     String url() {
@@ -78,22 +94,38 @@ final class ScriptedServer implements AutoCloseable {
     }
 
     private void serve() {
-        try {
-            while (!answers.isEmpty()) {
-                Socket connection = socket.accept();
-                accepted.add(connection);
-                requests.add(read(connection.getInputStream()));
-                connection.getOutputStream().write(answers.remove().getBytes(StandardCharsets.UTF_8));
-                if (!stalls) {
-                    connection.close();
-                }
+        while (!socket.isClosed()) {
+            try {
+                serve(socket.accept());
+            } catch (IOException closed) {
+                // The test is over, or the client has given up this connection.
             }
-        } catch (IOException closed) {
-            // The test is over.
         }
     }
 
-    private String read(InputStream in) throws IOException {
+    private void serve(Socket connection) throws IOException {
+        accepted.add(connection);
+        String head = readHead(connection.getInputStream());
+        String line = head.lines().findFirst().orElseThrow();
+        if (line.matches("GET /(livez|readyz) .*")) {
+            try (connection) {
+                connection.getOutputStream().write(health.getBytes(StandardCharsets.UTF_8));
+            }
+            probes.add(line);
+        } else if (!answers.isEmpty()) {
+            String length = header(head, "Content-Length");
+            byte[] body = connection.getInputStream().readNBytes(length.isEmpty() ? 0 : Integer.parseInt(length));
+            heads.add(head);
+            scripted.add(connection);
+            requests.add(line + "\n" + new String(body, StandardCharsets.ISO_8859_1));
+            connection.getOutputStream().write(answers.remove().getBytes(StandardCharsets.UTF_8));
+            if (!stalls) {
+                connection.close();
+            }
+        }
+    }
+
+    private static String readHead(InputStream in) throws IOException {
         ByteArrayOutputStream head = new ByteArrayOutputStream();
         while (!head.toString(StandardCharsets.ISO_8859_1).endsWith("\r\n\r\n")) {
             int b = in.read();
@@ -102,11 +134,7 @@ final class ScriptedServer implements AutoCloseable {
             }
             head.write(b);
         }
-        String text = head.toString(StandardCharsets.ISO_8859_1);
-        heads.add(text);
-        String length = header(text, "Content-Length");
-        byte[] body = in.readNBytes(length.isEmpty() ? 0 : Integer.parseInt(length));
-        return text.lines().findFirst().orElseThrow() + "\n" + new String(body, StandardCharsets.ISO_8859_1);
+        return head.toString(StandardCharsets.ISO_8859_1);
     }
 
     /** Waits until this many requests have arrived. The test's timeout ends the wait. */
@@ -116,17 +144,23 @@ final class ScriptedServer implements AutoCloseable {
         }
     }
 
+    /** Waits until a probe has been answered, and returns its first line. */
+    String awaitProbe() throws InterruptedException {
+        return probes.take();
+    }
+
     /** Sends more of a response on a connection that was left open. */
     void send(int connection, String text) throws IOException {
-        accepted.get(connection).getOutputStream().write(text.getBytes(StandardCharsets.UTF_8));
+        scripted.get(connection).getOutputStream().write(text.getBytes(StandardCharsets.UTF_8));
     }
 
     /** Refuses further connections. */
     void stopListening() {
         try {
             socket.close();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
+            thread.join(); // The port stays open until accept() has returned.
+        } catch (IOException | InterruptedException e) {
+            throw new IllegalStateException(e);
         }
     }
 

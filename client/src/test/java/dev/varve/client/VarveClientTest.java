@@ -21,11 +21,11 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
+@Timeout(120)
 @Execution(ExecutionMode.CONCURRENT)
 class VarveClientTest {
 
-    /** A timeout for tests in which one answer must arrive, and another one must not. */
-    private static final Duration ENOUGH_FOR_AN_ANSWER = Duration.ofSeconds(3);
+    private static final ClientOptions IMPATIENT = ClientOptions.defaults().withRequestTimeout(Duration.ofMillis(300));
 
     private static final byte[] KEY = "key".getBytes(UTF_8);
     private static final String OK = answer("200 OK", "", "");
@@ -36,29 +36,23 @@ class VarveClientTest {
     private static final String UNKNOWN =
             answer("504 x", "", "{\"code\":\"outcome-unknown\",\"detail\":\"Who knows.\"}");
 
-    /** A clock that advances only in pauses. */
-    private static final class FakeWaiter implements Waiter {
+    /** Its pauses take no real time. */
+    private static final class FakeWaiter extends PatientWaiter {
         private final List<Duration> pauses = new ArrayList<>();
-        private long now;
         private Runnable beforeSleep = () -> {};
-
-        @Override
-        public long nanoTime() {
-            return now;
-        }
 
         @Override
         public void sleep(Duration pause, BooleanSupplier ended) {
             beforeSleep.run();
             pauses.add(pause);
-            now += pause.toNanos();
+            skip(pause);
         }
     }
 
     private final FakeWaiter waiter = new FakeWaiter();
 
     private VarveClient client(String urls) {
-        return VarveClient.connect(urls, ClientOptions.defaults(), waiter);
+        return waiter.connect(urls);
     }
 
     @Test
@@ -367,11 +361,8 @@ class VarveClientTest {
     void theNextRequestGoesToAnotherServerThanTheOneThatDidNotAnswer() throws IOException {
         try (ScriptedServer silent = ScriptedServer.stalling("", "");
                 ScriptedServer well = new ScriptedServer(answer("200 OK", "", "v"));
-                VarveClient client = VarveClient.connect(
-                        silent.url() + "," + well.url(),
-                        ClientOptions.defaults()
-                                .withRequestTimeout(ENOUGH_FOR_AN_ANSWER)
-                                .withRetryFor(Duration.ZERO))) {
+                VarveClient client = waiter.connect(
+                        waiter.silent(silent.url()) + "," + well.url(), IMPATIENT.withRetryFor(Duration.ZERO))) {
             assertThatThrownBy(() -> client.get(KEY)).isInstanceOf(InterruptedAnswerException.class);
             assertThat(client.get(KEY)).isEqualTo(new byte[] {'v'});
         }
@@ -393,7 +384,8 @@ class VarveClientTest {
             waiter.beforeSleep = server::stopListening;
             assertThatThrownBy(() -> client.put(KEY, KEY)).isInstanceOf(UnreachableException.class);
             assertThat(waiter.pauses).hasSizeGreaterThan(3);
-            assertThat(waiter.now).isLessThanOrEqualTo(Duration.ofSeconds(10).toNanos());
+            assertThat(waiter.nanoTime())
+                    .isLessThanOrEqualTo(Duration.ofSeconds(10).toNanos());
         }
     }
 
@@ -403,58 +395,53 @@ class VarveClientTest {
         Arrays.fill(unknown, UNKNOWN);
         ClientOptions patient = ClientOptions.defaults().withRetryFor(Duration.ofDays(1));
         try (ScriptedServer server = new ScriptedServer(unknown);
-                VarveClient client = VarveClient.connect(server.url(), patient, waiter)) {
+                VarveClient client = waiter.connect(server.url(), patient)) {
             assertThatThrownBy(() -> client.put(KEY, KEY)).isInstanceOf(OutcomeUnknownException.class);
-            assertThat(waiter.now)
+            assertThat(waiter.nanoTime())
                     .isBetween(
                             Duration.ofMinutes(49).toNanos(),
                             Duration.ofMinutes(51).toNanos());
         }
     }
 
-    private static VarveClient impatient(ScriptedServer server) {
-        return VarveClient.connect(server.url(), ClientOptions.defaults().withRequestTimeout(ENOUGH_FOR_AN_ANSWER));
-    }
-
     @Test
-    @Timeout(60)
     void aServerThatStopsSendingWithinAValueIsGivenUpAfterTheTimeout() throws IOException {
         String begun = "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\n12345";
         try (ScriptedServer server = ScriptedServer.stalling(begun);
-                VarveClient client = impatient(server)) {
+                VarveClient client = waiter.connect(server.url(), IMPATIENT)) {
+            waiter.runWhile(() -> true);
             assertThatThrownBy(() -> client.get(KEY))
                     .isInstanceOf(InterruptedAnswerException.class)
                     .hasMessageContaining("GET /read")
-                    .hasMessageContaining("within 3000 ms");
+                    .hasMessageContaining("within 300 ms");
         }
     }
 
     @Test
-    @Timeout(60)
     void aServerThatStopsSendingWithinTheAnswerToAWriteLeavesItsOutcomeUnknown() throws IOException {
         String begun = "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\n12345";
         try (ScriptedServer server = ScriptedServer.stalling(begun);
-                VarveClient client = impatient(server)) {
+                VarveClient client = waiter.connect(server.url(), IMPATIENT)) {
+            waiter.runWhile(() -> true);
             assertThatThrownBy(() -> client.put(KEY, KEY)).isInstanceOf(OutcomeUnknownException.class);
             assertThat(server.requests()).as("it is not repeated").hasSizeLessThan(2);
         }
     }
 
     @Test
-    @Timeout(60)
     void aServerThatStopsSendingWithinARangeIsGivenUpAfterTheTimeout() throws IOException {
         String entry = "[{\"key\":\"a\",\"value\":\"1\"},";
         String begun = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" + Integer.toHexString(entry.length())
                 + "\r\n" + entry + "\r\n";
         try (ScriptedServer server = ScriptedServer.stalling(begun);
-                VarveClient client = VarveClient.connect(
-                        server.url(), ClientOptions.defaults().withRequestTimeout(ENOUGH_FOR_AN_ANSWER));
+                VarveClient client = waiter.connect(server.url(), IMPATIENT);
                 RangeReader range = client.range(RangeQuery.prefix(KEY))) {
             assertThat(range.next()).isNotNull();
+            waiter.runWhile(() -> true);
             assertThatThrownBy(range::next)
                     .isInstanceOf(InterruptedAnswerException.class)
                     .hasMessageContaining("after the key 'a'")
-                    .hasMessageContaining("no more data for 3000 ms");
+                    .hasMessageContaining("no more data for 300 ms");
             assertThat(range.lastKey()).isEqualTo(new byte[] {'a'});
         }
     }

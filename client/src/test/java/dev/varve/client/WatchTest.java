@@ -29,6 +29,8 @@ class WatchTest {
     private static final String COMPACTED = answer("410 x", "", "{\"code\":\"compacted\",\"title\":\"Gone\"}");
     private static final String SHUTTING_DOWN = "{\"end\":{\"code\":\"shutting-down\"}}";
 
+    private final PatientWaiter waiter = new PatientWaiter();
+
     /** An answer that ends with its connection. */
     private static String lines(String... lines) {
         return "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + String.join("\n", lines) + "\n";
@@ -50,7 +52,7 @@ class WatchTest {
     void eachWriteIsReportedOnceWhicheverServerHasIt() throws IOException {
         try (ScriptedServer first = new ScriptedServer(lines(put(2), "", progress(5)), lines(put(8), put(9)));
                 ScriptedServer second = new ScriptedServer(lines(put(7), SHUTTING_DOWN));
-                VarveClient client = VarveClient.connect(first.url() + "," + second.url());
+                VarveClient client = waiter.connect(first.url() + "," + second.url());
                 Watch watch = client.watch(PREFIX, "7-1")) {
             assertThat(List.of(revision(watch), revision(watch), revision(watch), revision(watch)))
                     .containsExactly("7-2", "7-7", "7-8", "7-9");
@@ -65,7 +67,7 @@ class WatchTest {
         String ends = "{\"end\":{\"code\":\"compacted\",\"oldest\":\"7-9\"}}";
         try (ScriptedServer first = new ScriptedServer(COMPACTED, lines(ends));
                 ScriptedServer second = new ScriptedServer(lines(put(2)), COMPACTED);
-                VarveClient client = VarveClient.connect(first.url() + "," + second.url());
+                VarveClient client = waiter.connect(first.url() + "," + second.url());
                 Watch watch = client.watch(PREFIX, "7-1")) {
             assertThat(revision(watch)).isEqualTo("7-2");
             assertThatThrownBy(watch::next).isInstanceOf(PositionLostException.class);
@@ -78,7 +80,7 @@ class WatchTest {
         String other = answer("410 x", "", "{\"code\":\"other-incarnation\",\"title\":\"Another store\"}");
         try (ScriptedServer server = new ScriptedServer(other);
                 ScriptedServer unasked = new ScriptedServer(lines(put(2)));
-                VarveClient client = VarveClient.connect(server.url() + "," + unasked.url())) {
+                VarveClient client = waiter.connect(server.url() + "," + unasked.url())) {
             assertThatThrownBy(() -> client.watch(PREFIX, "6-1")).isInstanceOf(PositionLostException.class);
             assertThat(unasked.requests()).isEmpty();
         }
@@ -87,7 +89,7 @@ class WatchTest {
     @Test
     void aUserWithoutTheRightIsTold() throws IOException {
         try (ScriptedServer server = new ScriptedServer(lines("{\"end\":{\"code\":\"not-allowed\"}}"));
-                VarveClient client = VarveClient.connect(server.url());
+                VarveClient client = waiter.connect(server.url());
                 Watch watch = client.watch(PREFIX, "7-1")) {
             assertThatThrownBy(watch::next)
                     .isInstanceOfSatisfying(
@@ -102,13 +104,14 @@ class WatchTest {
                 + "\r\n" + chunk + "\r\n";
         try (ScriptedServer silent = ScriptedServer.stalling(begun);
                 ScriptedServer well = new ScriptedServer(lines(put(4)));
-                VarveClient client = VarveClient.connect(
+                VarveClient client = waiter.connect(
                         silent.url() + "," + well.url(),
                         ClientOptions.defaults().withRequestTimeout(Duration.ofSeconds(3)));
                 Watch watch = client.watch(PREFIX, null)) {
             assertThat(watch.revision())
                     .as("a watch that starts now says where")
                     .isEqualTo("7-3");
+            waiter.runWhile(() -> well.requests().isEmpty());
             assertThat(revision(watch)).isEqualTo("7-4");
             assertThat(well.requests()).first().asString().contains("heartbeat=1000ms&after=7-3 ");
         }
@@ -118,7 +121,7 @@ class WatchTest {
     @ValueSource(booleans = {true, false})
     void aClosedWatchOrAnInterruptReleasesTheThread(boolean close) throws Exception {
         try (ScriptedServer server = ScriptedServer.stalling("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n", "");
-                VarveClient client = VarveClient.connect(server.url())) {
+                VarveClient client = waiter.connect(server.url())) {
             Watch watch = client.watch(PREFIX, "7-1");
             CompletableFuture<String> ended = new CompletableFuture<>();
             Thread waiting = Thread.ofPlatform().start(() -> {
@@ -146,7 +149,7 @@ class WatchTest {
     void aFutureReportsTheChanges() throws IOException {
         CompletableFuture<String> first = new CompletableFuture<>();
         try (ScriptedServer server = new ScriptedServer(lines(put(2)));
-                VarveClient client = VarveClient.connect(server.url())) {
+                VarveClient client = waiter.connect(server.url())) {
             CompletableFuture<Void> watch =
                     client.async().watch(PREFIX, "7-1", changes -> first.complete(changes.revision()));
             assertThat(first).succeedsWithin(Duration.ofSeconds(60)).isEqualTo("7-2");
@@ -157,7 +160,7 @@ class WatchTest {
     @Test
     void aWriteWaitsUntilAnEarlierWatchHasStarted() throws Exception {
         try (ScriptedServer server = ScriptedServer.stalling("", answer("200 OK", "", "v"), answer("200 OK", "", ""));
-                VarveClient client = VarveClient.connect(server.url())) {
+                VarveClient client = waiter.connect(server.url())) {
             CompletableFuture<String> reported = new CompletableFuture<>();
             var _ = client.async().watch(PREFIX, null, changes -> reported.complete(changes.revision()));
             CompletableFuture<Void> put = client.async().put(PREFIX, PREFIX);
@@ -175,8 +178,8 @@ class WatchTest {
     void aWatchThatCannotStartNowFailsAndLetsTheWritesGo() throws Exception {
         String full = answer("503 x", "", "{\"code\":\"too-many-watches\",\"title\":\"Too many\"}");
         try (ScriptedServer server = new ScriptedServer(full, answer("200 OK", "", ""));
-                VarveClient client = VarveClient.connect(
-                        server.url(), ClientOptions.defaults().withRetryFor(Duration.ZERO))) {
+                VarveClient client =
+                        waiter.connect(server.url(), ClientOptions.defaults().withRetryFor(Duration.ZERO))) {
             CompletableFuture<Void> watch = client.async().watch(PREFIX, null, _ -> {});
             client.put(PREFIX, PREFIX);
             assertThatThrownBy(watch::get).hasCauseInstanceOf(OverloadedException.class);
@@ -186,7 +189,7 @@ class WatchTest {
     @Test
     void aProgramCanWaitForTheStart() throws Exception {
         try (ScriptedServer server = ScriptedServer.stalling(lines(progress(1), put(2)));
-                VarveClient client = VarveClient.connect(server.url())) {
+                VarveClient client = waiter.connect(server.url())) {
             Watch watch = client.async().watch(PREFIX, null).get();
             assertThat(watch.revision()).isEqualTo("7-1");
             CompletableFuture<String> reported = new CompletableFuture<>();
@@ -198,7 +201,7 @@ class WatchTest {
     @Test
     void aLineThatIsNotUnderstoodIsNotSkipped() throws IOException {
         try (ScriptedServer server = new ScriptedServer(lines("{\"revision\":\"7-2\",\"chan", put(3)), lines(put(2)));
-                VarveClient client = VarveClient.connect(server.url());
+                VarveClient client = waiter.connect(server.url());
                 Watch watch = client.watch(PREFIX, "7-1")) {
             assertThatThrownBy(watch::next).isInstanceOf(InterruptedAnswerException.class);
             assertThat(revision(watch)).isEqualTo("7-2");
@@ -211,7 +214,7 @@ class WatchTest {
     void closingTheClientEndsItsWatches(String second) throws Exception {
         String head = "HTTP/1.1 200 OK\r\n\r\n";
         try (ScriptedServer server = ScriptedServer.stalling(head, "HTTP/1.1 " + second + "\r\n\r\n")) {
-            VarveClient client = VarveClient.connect(server.url());
+            VarveClient client = waiter.connect(server.url());
             Watch watch = client.watch(PREFIX, "7-1");
             FutureTask<Changes> next = new FutureTask<>(watch::next);
             Thread.startVirtualThread(next);
