@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -55,17 +56,42 @@ class WatchCommandTest {
     }
 
     @Test
-    void itLeavesAServerThatHangsOrHasNoLeader() throws IOException {
-        try (ServerSocket hanging = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
-                FakeServer server = new FakeServer()) {
-            server.watches.add(PUT + "{\"end\":{\"code\":\"no-leader\"}}\n");
-            server.watches.add(DELETE + NOT_ALLOWED);
-            String urls = "http://127.0.0.1:" + hanging.getLocalPort() + "," + server.url();
+    void itLeavesAServerThatHasNoLeader() throws IOException {
+        try (FakeServer first = new FakeServer();
+                FakeServer second = new FakeServer()) {
+            first.watches.add(PUT + "{\"end\":{\"code\":\"no-leader\"}}\n");
+            second.watches.add(DELETE + NOT_ALLOWED);
 
-            shell.run("watch", "--url", urls, "--after", "7-1", "--timeout", "2s");
+            shell.run("watch", "--url", first.url() + "," + second.url(), "--after", "7-1");
 
             assertThat(shell.out()).isEqualTo(PUT + DELETE);
             assertThat(shell.err()).contains("has no leader");
+        }
+    }
+
+    /** The probe takes 7 seconds to fail. A shorter timeout would also apply to the server that answers. */
+    @Test
+    @Tag("proof")
+    void itLeavesAServerThatHangs() throws IOException {
+        try (ServerSocket hanging = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+                FakeServer server = new FakeServer()) {
+            server.watches.add(PUT + DELETE + NOT_ALLOWED);
+            String urls = "http://127.0.0.1:" + hanging.getLocalPort() + "," + server.url();
+
+            shell.run("watch", "--url", urls, "--after", "7-1");
+
+            assertThat(shell.out()).isEqualTo(PUT + DELETE);
+        }
+    }
+
+    @Test
+    void itFailsAfterItsTimeoutIfTheOnlyServerHangs() throws IOException {
+        try (ServerSocket hanging = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
+            String url = "http://127.0.0.1:" + hanging.getLocalPort();
+
+            assertThat(shell.run("watch", "--url", url, "--after", "7-1", "--timeout", "200ms"))
+                    .isEqualTo(ExitCode.FAILED);
+            assertThat(shell.err()).containsAnyOf("within 200 ms", "No server answers");
         }
     }
 

@@ -25,9 +25,14 @@ class HostileConnectionTest {
     private RaftTransport node;
     private Echo echo;
 
+    /** The node waits for a hello longer than a {@link Stranger} waits for the end of its connection. */
     @BeforeEach
     void start() throws Exception {
-        node = peers.start("b", new TransportOptions(64 << 10, 16, 1 << 20, 3, 2000));
+        start(60_000);
+    }
+
+    private void start(int connectMillis) throws Exception {
+        node = peers.start("b", new TransportOptions(64 << 10, 16, 1 << 20, 3, connectMillis));
         echo = Echo.answering();
         node.handle(echo);
     }
@@ -105,6 +110,7 @@ class HostileConnectionTest {
 
     @Test
     void aConnectionThatSaysNothingIsClosed() throws Exception {
+        start(500);
         try (Stranger stranger = Stranger.connected(node.address())) {
             assertThat(stranger.readToEnd()).isEmpty();
         }

@@ -30,7 +30,7 @@ final class Stranger implements Closeable {
     /** Connects to a node. */
     static Stranger connected(InetSocketAddress to) throws IOException {
         Socket socket = new Socket(to.getAddress(), to.getPort());
-        socket.setSoTimeout(10_000);
+        socket.setSoTimeout(45_000);
         return new Stranger(socket, to);
     }
 
