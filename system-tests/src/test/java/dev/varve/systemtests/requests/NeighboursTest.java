@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.FutureTask;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -38,8 +39,9 @@ import org.junit.jupiter.api.io.TempDir;
  * connections, which then stop reading or leave. Meanwhile all that a {@link Neighbour} does succeeds. Afterwards all
  * memory and threads are free. The limits for values and time are lowered, so that the budgets fill soon.
  *
- * <p>{@code -Dvarve.neighbours.step=N} takes every N-th form. {@code -Dvarve.neighbours.only=REGEX} takes those that
- * begin with a match. A cluster with {@linkplain ShardLayout shards} gets all forms, in place of the single server.
+ * <p>{@code -Dvarve.neighbours.step=N} takes every N-th form of each {@link Kind}, and at least one.
+ * {@code -Dvarve.neighbours.only=REGEX} takes those that begin with a match. A cluster with
+ * {@linkplain ShardLayout shards} gets all forms, in place of the single server.
  * {@code -Dvarve.requests.split=N} gives one in N forms to that cluster, and the others to the single server.
  */
 @Tag("proof")
@@ -93,6 +95,28 @@ class NeighboursTest {
             0,
             "varve_redis_waiting_bytes",
             0);
+
+    /** Each kind of form fills budgets that the other kinds leave empty. */
+    private enum Kind {
+        SCRIPT,
+        BLOCKED,
+        SUBSCRIPTION,
+        WATCH,
+        OTHER_COMMAND,
+        OTHER_ROUTE;
+
+        static Kind of(Form form) {
+            Row row = form.row();
+            if (!row.isRedis()) {
+                return row.isFor("GET /v1/watch") ? WATCH : OTHER_ROUTE;
+            } else if (row.subscribes()) {
+                return SUBSCRIPTION;
+            } else if (row.line().matches("b[lrz]m?pop(min|max)? .*")) {
+                return BLOCKED;
+            }
+            return row.line().matches("(eval|fcall).*") ? SCRIPT : OTHER_COMMAND;
+        }
+    }
 
     private final Map<String, String> secrets = new HashMap<>();
 
@@ -158,9 +182,12 @@ class NeighboursTest {
     }
 
     private Stream<DynamicTest> tests(List<Form> forms) {
-        return IntStream.range(0, forms.size())
-                .filter(i -> i % STEP == Seeds.offset(STEP))
-                .mapToObj(forms::get)
+        Map<Kind, List<Form>> byKind = forms.stream().collect(Collectors.groupingBy(Kind::of));
+        return forms.stream()
+                .filter(form -> {
+                    List<Form> alike = Objects.requireNonNull(byKind.get(Kind.of(form)));
+                    return alike.indexOf(form) % STEP == Seeds.offset(Math.min(STEP, alike.size()));
+                })
                 .filter(form -> ONLY.matcher(form.toString()).lookingAt())
                 .map(form -> DynamicTest.dynamicTest(form.toString(), () -> beside(form)));
     }
