@@ -77,6 +77,41 @@ test('Shards names lost replicas and missing leaders, and proposes a node in the
   assert.equal(await problems(page).getByRole('button', { name: 'Move shard 1' }).count(), 0);
 });
 
+test('Shards promises no repair that cannot happen', async ({ open }) => {
+  const page = await open('#/users');
+  /** Shard 1 is on n1 to n3, and n1 to n5 vote in the root. */
+  function remedies(nodeCount, silent, change = () => {}) {
+    const scene = new Scene(nodeCount, []);
+    scene.setLoad([0]);
+    scene.status.nodes.forEach((node, i) => (node.votes = i < 5));
+    for (const id of silent) scene.silence(id);
+    change(scene.status, scene.status.shards[0]);
+    return page.evaluate(async ([status, window]) => {
+      const [{ Actions }, { ShardLoad }, { troubles }] = await Promise.all(['actions', 'load', 'troubles']
+        .map((name) => import(`./pages/shards/${name}.js`)));
+      return troubles(new Actions(status, new ShardLoad([{ windows: [window] }])))
+        .flatMap(({ remedy }) => remedy).filter((part) => typeof part === 'string').join(' ');
+    }, [scene.status, scene.window]);
+  }
+  const wipe = (_, shard) => {
+    shard.leader = null;
+    shard.replicas.forEach((replica, i) => (replica.state = i ? 'missing' : 'behind'));
+  };
+
+  assert.match(await remedies(9, ['n3']), /The balancer does that in/);
+  for (const [found, expected] of [
+    [await remedies(9, ['n2', 'n3']), /without a leader cannot be moved or replaced/],
+    [await remedies(5, ['n3', 'n4']), /more than a third/],
+    [await remedies(12, ['n3', 'n4', 'n5']), /too few voters of the root/],
+    [await remedies(9, ['n3'], ({ nodes }) => nodes.forEach((node) => (node.roomBytes = 2 ** 34))), /enough room/],
+    [await remedies(9, [], wipe), /run without their data/],
+  ]) {
+    assert.match(found, expected);
+    assert.doesNotMatch(found, /The balancer does that|by itself/);
+  }
+  assert.doesNotMatch(await remedies(9, [], wipe), /Bring back|Start/);
+});
+
 test('Shards proposes to split a busy shard where its load halves, but not a busy key', async ({ open }) => {
   const scene = new Scene(3, ['m']);
   scene.setLoad([50, 950], { key64: btoa('user\xff') });

@@ -88,6 +88,11 @@ final class JsonFields {
     }
 
     @Nullable
+    Long optionalNumber(String name) {
+        return has(name) ? Long.valueOf(number(name)) : null;
+    }
+
+    @Nullable
     Integer optionalInt(String name) {
         return has(name) ? cast(name, required(name), Integer.class, "a small whole number") : null;
     }

@@ -42,6 +42,7 @@ public record ShardStatus(
      * @param leader the node that leads it; null if none is known
      * @param sizeBytes the size of the files of one replica
      * @param liveBytes the part of these that is still needed, before compression
+     * @param dataBytes the estimated size of its live keys and values, before compression; null if that is unknown
      */
     public record Shard(
             int id,
@@ -50,10 +51,23 @@ public record ShardStatus(
             @Nullable String leader,
             long sizeBytes,
             long liveBytes,
+            @Nullable Long dataBytes,
             List<Replica> replicas) {
 
         public Shard {
             replicas = List.copyOf(replicas);
+        }
+
+        /** Creates a shard whose data have an unknown size. */
+        public Shard(
+                int id,
+                @Nullable ShownKey start,
+                @Nullable ShownKey end,
+                @Nullable String leader,
+                long sizeBytes,
+                long liveBytes,
+                List<Replica> replicas) {
+            this(id, start, end, leader, sizeBytes, liveBytes, null, replicas);
         }
 
         /** Returns the replica on a node, or null. */
@@ -77,6 +91,7 @@ public record ShardStatus(
                     leader,
                     sizeBytes,
                     liveBytes,
+                    dataBytes,
                     replicas);
         }
 
@@ -87,6 +102,7 @@ public record ShardStatus(
             json.text("leader", leader);
             json.number("sizeBytes", sizeBytes);
             json.number("liveBytes", liveBytes);
+            json.number("dataBytes", dataBytes);
             json.objects("replicas", replicas, Replica::write);
         }
 
@@ -98,6 +114,7 @@ public record ShardStatus(
                     json.optionalText("leader"),
                     json.number("sizeBytes"),
                     json.number("liveBytes"),
+                    json.optionalNumber("dataBytes"),
                     json.objects("replicas", Replica::read));
         }
     }
@@ -255,7 +272,8 @@ public record ShardStatus(
     /**
      * Why a rule of the balancer cannot do its work.
      *
-     * @param rule {@code replace}, {@code count}, {@code zones}, {@code drain}, {@code size} or {@code space}
+     * @param rule {@code replace}, {@code count}, {@code zones}, {@code drain}, {@code size}, {@code space},
+     *     {@code spread} or {@code leaders}
      * @param cause one of the constants of this class
      * @param text the cause and the remedy in sentences, which name no key
      */
@@ -275,7 +293,7 @@ public record ShardStatus(
         /** Too few replicas of the shard run. */
         public static final String NO_MAJORITY = "no-majority";
 
-        /** No node can take a replica or a vote. */
+        /** No node can take a replica or a vote, or a node that lacks its share cannot take more. */
         public static final String NO_TARGET = "no-target";
 
         /** A node has too many replicas for a split. */

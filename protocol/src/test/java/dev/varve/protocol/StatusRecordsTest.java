@@ -147,7 +147,7 @@ class StatusRecordsTest {
         ShardStatus status = new ShardStatus(
                 3,
                 List.of(
-                        new ShardStatus.Shard(1, null, own, "a", 1L << 40, 5, replicas),
+                        new ShardStatus.Shard(1, null, own, "a", 1L << 40, 5, 1L << 35, replicas),
                         new ShardStatus.Shard(2, own, foreign, null, 0, 0, List.of())),
                 List.of(own, foreign),
                 List.of(

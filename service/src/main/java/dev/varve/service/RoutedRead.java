@@ -1,14 +1,18 @@
 package dev.varve.service;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Outage;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sharding.ShardRouter;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.StoreException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +26,12 @@ abstract class RoutedRead {
     static final int FREE_BYTES = 32 << 10;
 
     private static final long PAUSE_MILLIS_MAX = 100;
+
+    /** A read fails so long before its deadline if its shard has no leader. The front end could not name the cause. */
+    private static final long MARGIN_MILLIS = 100;
+
+    /** A {@link RemoteCall} notices within this time that its node is frozen or cut off. */
+    private static final long SILENCE_MILLIS = 5000;
 
     /** A longer question might not fit into a message. */
     private static final int QUESTION_BYTES_MAX = 4 << 20;
@@ -152,12 +162,29 @@ abstract class RoutedRead {
     }
 
     private void again(ServiceException failure) {
-        if (reads.nanos() - terms.deadlineNanos() >= 0) {
+        long pauseMillis = pauseMillis(tries++);
+        long leftMillis = leftMillis();
+        if (leftMillis <= pauseMillis + MARGIN_MILLIS && failure.kind() == ServiceException.Kind.NO_LEADER) {
+            int shard = reads.shards.map().shardWith(homeKey()).id();
+            if (reads.shards.router().leader(shard) == null) {
+                request.failed(outage(shard));
+                return;
+            }
+        }
+        if (leftMillis <= 0) {
             request.failed(failure);
             return;
         }
         Executor suspended = request.suspend();
-        reads.later(() -> suspended.execute(this::start), pauseMillis(tries++));
+        reads.later(() -> suspended.execute(this::start), pauseMillis);
+    }
+
+    private long leftMillis() {
+        return TimeUnit.NANOSECONDS.toMillis(terms.deadlineNanos() - reads.nanos());
+    }
+
+    private static ServiceException outage(int shard) {
+        return new ServiceException(ServiceException.Kind.NO_LEADER, Outage.of(shard));
     }
 
     /** Returns the pause after so many repetitions. */
@@ -191,7 +218,7 @@ abstract class RoutedRead {
         }
         String node = reads.otherNode(shard, tries);
         if (node == null) {
-            again(new ServiceException(ServiceException.Kind.NO_LEADER, "no node serves shard " + shard + " now"));
+            again(outage(shard));
             return;
         }
         Runnable free = reads.shards.router().readPlaces().tryTake(shard, caller.tenant(), question.length);
@@ -203,8 +230,26 @@ abstract class RoutedRead {
         var call = RemoteCall.send(reads, shard, node, MessageIds.SHARD_READ, question, terms.deadlineNanos())
                 .whenComplete((_, _) -> free.run());
         Executor suspended = request.suspend();
-        var _ = call.whenComplete((answer, failure) ->
+        var _ = endingInTime(call, shard).whenComplete((answer, failure) ->
                 suspended.execute(() -> Reading.guarded(request, () -> arrived(answer, failure, shard, node))));
+    }
+
+    /** Lets a call into a shard without a leader fail before the deadline, also if its node is silent. */
+    private <T> CompletableFuture<T> endingInTime(CompletableFuture<T> call, int shard) {
+        ShardRouter router = reads.shards.router();
+        long millis = leftMillis() - MARGIN_MILLIS;
+        if (millis <= 0 || millis > SILENCE_MILLIS || (tries == 0 && router.leader(shard) != null)) {
+            return call;
+        }
+        CompletableFuture<T> ending = call.copy();
+        reads.later(
+                () -> {
+                    if (!ending.isDone() && router.leader(shard) == null) {
+                        ending.completeExceptionally(outage(shard));
+                    }
+                },
+                millis);
+        return ending;
     }
 
     private void arrived(ReadCodec.@Nullable Answer answer, @Nullable Throwable thrown, int shard, String node) {

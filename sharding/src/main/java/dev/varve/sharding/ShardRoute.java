@@ -2,10 +2,12 @@ package dev.varve.sharding;
 
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
+import dev.varve.commands.shards.Outage;
 import dev.varve.replication.group.Forwarding;
 import dev.varve.replication.group.LeaderSequencer;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.storage.StoreException;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -54,6 +56,22 @@ final class ShardRoute extends Forwarding {
     @Override
     public boolean reportsProgress(String leader) {
         return true;
+    }
+
+    @Override
+    public StoreException explain(StoreException failure) {
+        return explain(shard, leaders, failure);
+    }
+
+    /** Adds the shard to the failure of a write whose deadline has passed. */
+    static StoreException explain(int shard, ShardLeaders leaders, StoreException failure) {
+        String cause = leaders.likely(shard) == null
+                ? Outage.of(shard)
+                : "shard " + shard + " has not answered the write in time (" + Outage.REMEDY + ")";
+        return new StoreException(
+                failure.kind(),
+                cause + (failure.outcomeUnknown() ? "; the write may have been applied" : "; nothing was written"),
+                failure);
     }
 
     @Override

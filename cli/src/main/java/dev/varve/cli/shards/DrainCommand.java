@@ -79,10 +79,12 @@ public final class DrainCommand implements Callable<Integer> {
         long movingNanos = console.ticker().nanos();
         long saidNanos = movingNanos;
         String said = "";
-        for (ShardStatus status = first; ; status = shards.next(id)) {
-            ShardStatus.Node node = Objects.requireNonNull(status.node(id));
+        for (ShardStatus status = first; ; status = shards.next()) {
+            ShardStatus.Node node = status.node(id);
             long now = console.ticker().nanos();
-            if (!node.draining()) {
+            if (node == null) { // The list has each node with a replica or a vote.
+                return status;
+            } else if (!node.draining()) {
                 throw new Failure("The drain of " + Printable.of(id) + " was stopped.");
             } else if (node.replicas() == 0 && !node.votes()) {
                 return status;

@@ -189,10 +189,10 @@ public final class ShardClient {
         });
     }
 
-    /** Returns a later list that has a node. A node is missing for a moment when it gets or loses its vote. */
-    ShardStatus next(String node) throws IOException {
+    /** Returns a later list. */
+    ShardStatus next() throws IOException {
         pause();
-        return await("The list of shards no longer has " + Printable.of(node), status -> status.node(node) != null);
+        return await("The progress is unknown", status -> status.balancer() != null);
     }
 
     private String send(String method, RequestTarget target) {

@@ -51,10 +51,11 @@ public final class ShardText {
     }
 
     private static List<String> table(ShardStatus status) {
-        Table table = new Table().numbers("SHARD", "SIZE").texts("LEADER", "NODES", "KEYS");
+        Table table = new Table().numbers("SHARD", "DATA", "FILES").texts("LEADER", "NODES", "KEYS");
         for (Shard shard : status.shards()) {
             table.add(
                     Integer.toString(shard.id()),
+                    shard.dataBytes() == null ? "-" : Sizes.show(shard.dataBytes()),
                     Sizes.show(shard.sizeBytes()),
                     shard.leader() == null ? "none" : Printable.of(shard.leader()),
                     nodes(shard),

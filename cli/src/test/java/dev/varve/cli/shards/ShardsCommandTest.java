@@ -94,6 +94,7 @@ class ShardsCommandTest {
                 leader,
                 2048,
                 0,
+                leader == null ? null : Long.valueOf(1024),
                 all);
     }
 
@@ -204,6 +205,14 @@ class ShardsCommandTest {
         assertThat(shell.err()).contains("No node.", "goes on by itself").doesNotContain("\033");
         assertThat(shell.run("shards", "list")).isZero();
         assertThat(shell.out()).contains("ZONE", "east", "c is being drained: 1 replica left", "balancer: No node.");
+    }
+
+    @Test
+    void aDrainEndsWellWhenTheNodeLeavesTheList() {
+        changeStatus = 204;
+        lists.addAll(List.of(balanced(false, drained(0, true)), balanced(false, new Node("a", true, 1, 64, 0))));
+        assertThat(shell.runOutOfTime("cluster", "drain", "c")).isZero();
+        assertThat(shell.out()).startsWith("c has no replica and no vote.");
     }
 
     @Test
@@ -357,9 +366,9 @@ class ShardsCommandTest {
 
         assertThat(shell.run("shards", "list")).isEqualTo(ExitCode.FAILED);
         assertThat(shell.out()).isEqualTo("""
-                SHARD     SIZE  LEADER  NODES    KEYS
-                    1  2.0 KiB  a       a b c d  below 'g\\x1b'
-                   12  2.0 KiB  none    a b      from 'g\\x1b' on
+                SHARD     DATA    FILES  LEADER  NODES    KEYS
+                    1  1.0 KiB  2.0 KiB  a       a b c d  below 'g\\x1b'
+                   12        -  2.0 KiB  none    a b      from 'g\\x1b' on
 
                 NODE  1  12  REPLICAS     FREE
                 a     L   ?   2 of 64  1.0 GiB

@@ -207,6 +207,7 @@ export interface Shard {
   end: KeyBound | null;
   leader: string | null;
   sizeBytes: number;
+  dataBytes?: number | null;
   replicas: Replica[];
 }
 
@@ -250,6 +251,6 @@ export interface Shards {
     paused: boolean;
     splitBytes: number;
     replaceAfterSeconds: number;
-    obstacles: { cause: string; node: string | null; text: string }[];
+    obstacles: { rule: string; cause: string; node: string | null; text: string }[];
   } | null;
 }

@@ -35,7 +35,7 @@ found.length > TROUBLES_MAX && h('small', null, `${count(found.length - TROUBLES
 /** @param {Actions} actions */
 const summary = ({ status: { shards, replicas, balancer }, load }) => h('div', { class: 'card', key: 'summary' },
   facts([['Shards', count(shards.length)], ['Replicas of each', count(replicas)],
-    ['Size of all', size(shards.reduce((sum, shard) => sum + shard.sizeBytes, 0))],
+    ['Files of all', size(shards.reduce((sum, shard) => sum + shard.sizeBytes, 0))],
     !!balancer && ['Split above', size(balancer.splitBytes)], ['Requests', perSecond(load.total)],
     load.total > 0 && ['Across shards', percent(Math.min(1, load.spanning / load.total))]]));
 

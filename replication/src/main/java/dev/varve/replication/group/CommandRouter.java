@@ -170,6 +170,11 @@ public final class CommandRouter {
          */
         void askForProgress(String leader, List<ProgressCodec.Awaited> commands, Consumer<int[]> answer);
 
+        /** Returns the failure for the sender of a command that has waited for a leader until its deadline. */
+        default StoreException explain(StoreException failure) {
+            return failure;
+        }
+
         /** Runs a task after a delay. */
         void later(Runnable task, long millis);
     }
@@ -574,8 +579,7 @@ public final class CommandRouter {
     private void failExpired() {
         long now = ticker.nanos();
         List<RoutedCommand> expired = takeWaiting(routed -> routed.leftNanos(now) <= MARGIN_NANOS);
-        StoreException reason = late();
-        expired.forEach(routed -> routed.end(reason));
+        expired.forEach(RoutedCommand::expire);
     }
 
     /** Returns the failure of a command that has waited for a leader until its deadline. */

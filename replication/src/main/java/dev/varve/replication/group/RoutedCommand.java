@@ -178,6 +178,12 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
         callback.accept(new Outcome.Failed(ambiguity == null ? reason : ambiguity));
     }
 
+    /** Fails the command because no leader has answered it in time. */
+    void expire() {
+        ambiguity = ambiguity == null ? null : router.ways.explain(ambiguity);
+        end(router.ways.explain(CommandRouter.late()));
+    }
+
     /** The successor has the command before {@link CommandRouter#hasUnanswered} stops counting it. */
     void moveOn(MovedCommand.Successor next, @Nullable Descriptor descriptor) {
         MovedCommand moved = new MovedCommand(command, deadlineNanos, slot, ambiguity, callback, number);

@@ -278,6 +278,9 @@ public final class TlsCredentials {
         if (cause instanceof ClosedChannelException) {
             return "the peer ended the TLS handshake: give --raft-tls-cert to all nodes, or to none";
         }
-        return cause.toString();
+        // Netty puts the name of the system call before the message of the operating system.
+        return cause instanceof IOException && cause.getMessage() != null
+                ? cause.getMessage().replaceFirst("^\\w+\\(\\.\\.\\) failed[^:]*: ", "")
+                : cause.toString();
     }
 }

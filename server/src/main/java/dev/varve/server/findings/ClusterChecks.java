@@ -43,7 +43,10 @@ public final class ClusterChecks {
                                     + " users, members and shards fail. 'varve shards list' shows the shards' leaders."
                             : "The cluster has no leader that " + status.node()
                                     + " knows, so writes and most reads fail.",
-                    "Start the missing nodes, or repair the network between their --raft addresses. A majority of the"
+                    (status.members().stream().allMatch(Member::reachable)
+                                    ? "All nodes run. Check the network"
+                                    : "Start the missing nodes, or repair the network")
+                            + " between their --raft addresses. A majority of the"
                             + " voters must be connected. 'varve cluster status' shows them."));
         }
         status.members().forEach(member -> found.addAll(member(member, status, overdueIndex)));
@@ -106,7 +109,14 @@ public final class ClusterChecks {
                     WARNING,
                     node,
                     node + " runs, but is not a member" + trouble,
-                    "Wait if it has just started. Otherwise run 'varve cluster add " + node + "', or stop it."));
+                    status.leader() == null
+                            ? "Only a leader can add it, and a node with an empty disk has no vote until then. If most"
+                                    + " voters have lost their disks, see "
+                                    + (status.sharded()
+                                            ? "'varve help shards recover'."
+                                            : "--force-new-cluster in 'varve help server'.")
+                            : "Wait if it has just started. Otherwise run 'varve cluster add " + node
+                                    + "', or stop it."));
         }
         if (member.appliedIndex() < overdueIndex) {
             return List.of(new Finding(

@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -40,6 +41,9 @@ final class ShardChecks {
     private static final double LOAD_SHARE = 0.8;
     private static final double LOAD_NOTE_PER_SECOND = 100;
     private static final double LOAD_WARNING_PER_SECOND = 2000;
+
+    /** The balancer leaves this part of a disk free. */
+    private static final double FREE_SHARE = 0.2;
 
     private static final Duration PREPARED_WARNING = Duration.ofSeconds(10);
     private static final Duration JOB_NOTE = Duration.ofMinutes(1);
@@ -92,26 +96,77 @@ final class ShardChecks {
 
     // ---- Leaders and replicas ----
 
+    /** The child of a split has a minute for its first election; see {@link #stoppedChild}. */
     private static List<Finding> leaderless(ShardStatus status) {
-        List<Finding> found = new ArrayList<>();
-        Function<Shard, String> lostOn = shard -> shard.replicas().stream()
-                .filter(Replica::isLost)
-                .map(Replica::node)
-                .collect(Collectors.joining(", "));
-        grouped(status.shards().stream().filter(shard -> shard.leader() == null), lostOn)
-                .forEach((nodes, shards) -> found.add(new Finding(
+        Stream<Shard> stopped = status.shards().stream()
+                .filter(shard -> shard.leader() == null && !isBeingLinked(status, shard));
+        Map<List<String>, List<Shard>> byWords = stopped.collect(
+                Collectors.groupingBy(shard -> outage(status, shard), LinkedHashMap::new, Collectors.toList()));
+        return byWords.entrySet().stream()
+                .map(each -> new Finding(
                         "shard-no-leader",
                         ERROR,
                         null,
-                        have(shards) + " no leader, so requests for these keys fail."
-                                + (nodes.isEmpty() ? "" : " The replicas on " + nodes + " are lost."),
-                        nodes.isEmpty()
-                                ? "An election takes a few seconds. If this persists, repair the network between the"
-                                        + " --raft addresses of the nodes that 'varve shards list' shows."
-                                : "Start " + nodes + ", or repair the network or the disks there. Most replicas of a"
-                                        + " shard must run; 'varve shards list' shows them. If they are"
-                                        + " lost for good, see 'varve help shards recover'.")));
-        return found;
+                        have(each.getValue()) + " no leader, so requests for these keys fail."
+                                + each.getKey().getFirst(),
+                        each.getKey().getLast()))
+                .toList();
+    }
+
+    private static boolean isBeingLinked(ShardStatus status, Shard shard) {
+        ShardJob job = jobOf(status, shard);
+        return job != null && job.shard() != shard.id() && Set.of("write", "link").contains(job.step());
+    }
+
+    /** Returns the cause and the remedy for a shard without a leader. */
+    private static List<String> outage(ShardStatus status, Shard shard) {
+        ShardJob job = jobOf(status, shard);
+        String target = job != null && job.kind().equals("move") ? job.to() : null;
+        List<Replica> voters = shard.replicas().stream()
+                .filter(replica -> !replica.node().equals(target))
+                .filter(replica -> !Set.of("joining", "leaving").contains(replica.state()))
+                .toList();
+        List<String> silent = nodesIn(voters, "silent");
+        List<String> failed = nodesIn(voters, "failed");
+        String refilled = job != null && job.kind().equals("refill") ? job.to() : null;
+        List<String> empty = voters.stream()
+                .filter(replica -> replica.state().equals("missing")
+                        || (replica.state().equals("fetching") && replica.node().equals(refilled)))
+                .map(Replica::node)
+                .toList();
+        List<String> lost =
+                Stream.of(silent, failed, empty).flatMap(List::stream).sorted().toList();
+        if (lost.isEmpty()) {
+            return List.of(
+                    "",
+                    "An election takes a few seconds. If this persists, repair the network between the --raft"
+                            + " addresses of the nodes that 'varve shards list' shows.");
+        }
+        String cause = " The replicas on " + String.join(", ", lost) + " are lost."
+                + (empty.isEmpty()
+                        ? ""
+                        : " " + String.join(", ", empty) + (empty.size() == 1 ? " runs" : " run") + " without the data.");
+        if (2 * empty.size() >= voters.size()) {
+            return List.of(
+                    cause,
+                    "Too few replicas remain for an election, and only a leader can send the data again. Put back the"
+                            + " old disks, or see 'varve help shards recover'.");
+        }
+        return List.of(
+                cause,
+                (silent.isEmpty() ? "" : "Start " + String.join(", ", silent) + ", or repair the network there. ")
+                        + (failed.isEmpty()
+                                ? ""
+                                : "Check the disk of " + String.join(", ", failed) + ", and restart the server there. ")
+                        + "Most replicas of a shard must run; 'varve shards list' shows them. If they are lost for"
+                        + " good, see 'varve help shards recover'.");
+    }
+
+    private static List<String> nodesIn(List<Replica> replicas, String state) {
+        return replicas.stream()
+                .filter(replica -> replica.state().equals(state))
+                .map(Replica::node)
+                .toList();
     }
 
     private static List<Finding> lost(ShardStatus status) {
@@ -146,11 +201,11 @@ final class ShardChecks {
             default -> trouble == null ? ", where it has failed." : ", where it has failed: " + Words.stopped(trouble);
         };
         String first = switch (state) {
-            case "silent" -> "Start " + node + "." + replacement(status, "its replicas once it has been silent");
+            case "silent" -> "Start " + node + "." + replacement(status, node, shards, "its replicas once it has been silent");
             case "missing" -> node + " fetches the data again by itself.";
             default ->
                 "Read the log of " + node + ", check its disk with 'dmesg', and restart it."
-                        + replacement(status, "a replica once it has been out of service");
+                        + replacement(status, node, shards, "a replica once it has been out of service");
         };
         return new Finding(
                 "shard-replica",
@@ -160,12 +215,31 @@ final class ShardChecks {
                 first + " " + moveAway(status, node, shards));
     }
 
-    private static String replacement(ShardStatus status, String when) {
+    /** Announces a replacement unless something prevents it. The console has the same rule. */
+    private static String replacement(ShardStatus status, String node, List<Shard> shards, String when) {
         ShardStatus.Balancer balancer = status.balancer();
-        return balancer == null || balancer.paused()
+        List<Node> voters = status.nodes().stream().filter(Node::votes).toList();
+        List<Node> counted = status.nodes().stream()
+                .filter(each -> each.answers() || each.replicas() > 0 || each.votes())
+                .toList();
+        return balancer == null
+                        || balancer.paused()
+                        || 2 * countSilent(voters) >= voters.size()
+                        || 3 * countSilent(counted) > counted.size()
+                        || balancer.obstacles().stream()
+                                .anyMatch(each -> each.rule().equals("replace") && node.equals(each.node()))
+                        || shards.stream().anyMatch(shard -> targets(status, shard).noneMatch(to -> fits(shard, to)))
                 ? ""
                 : " The balancer replaces " + when + " for "
                         + Words.length(Duration.ofSeconds(balancer.replaceAfterSeconds())) + ".";
+    }
+
+    private static long countSilent(List<Node> nodes) {
+        return nodes.stream().filter(node -> !node.answers()).count();
+    }
+
+    private static boolean fits(Shard shard, Node node) {
+        return node.roomBytes() - shard.sizeBytes() >= FREE_SHARE * node.diskBytes();
     }
 
     private static String moveAway(ShardStatus status, String node, List<Shard> shards) {
@@ -185,12 +259,16 @@ final class ShardChecks {
 
     /** Returns the node with the fewest replicas that can take one of a shard, or null. */
     private static @Nullable String target(ShardStatus status, Shard shard) {
-        return status.nodes().stream()
-                .filter(node -> node.answers() && !node.draining() && shard.on(node.name()) == null)
-                .filter(node -> node.replicas() < node.replicaLimit() && node.roomBytes() > shard.sizeBytes())
+        return targets(status, shard)
                 .min(Comparator.comparingInt(Node::replicas))
                 .map(Node::name)
                 .orElse(null);
+    }
+
+    private static Stream<Node> targets(ShardStatus status, Shard shard) {
+        return status.nodes().stream()
+                .filter(node -> node.answers() && !node.draining() && shard.on(node.name()) == null)
+                .filter(node -> node.replicas() < node.replicaLimit() && node.roomBytes() > shard.sizeBytes());
     }
 
     /** Finds the shards with too few members, and those whose lost replica is still being fetched again. */
@@ -264,10 +342,10 @@ final class ShardChecks {
                 .toList();
     }
 
-    /** The child of a split has its keys from the step "link" on, but is listed only once it has had a leader. */
+    /** The child of a split has its keys from the step "link" on. */
     private static boolean hasStoppedChild(ShardStatus status, ShardJob job) {
         return job.step().equals("link")
-                && status.shards().stream().noneMatch(shard -> Objects.equals(job.child(), shard.id()));
+                && status.shards().stream().noneMatch(shard -> Objects.equals(job.child(), shard.id()) && shard.leader() != null);
     }
 
     private static Finding stoppedChild(ShardJob job) {
@@ -323,7 +401,7 @@ final class ShardChecks {
         boolean limit = Set.of(Obstacle.EMPTY_SHARDS, Obstacle.REPLICA_LIMIT).contains(obstacle.cause());
         return new Finding(
                 limit ? "shard-limit" : "shard-balancer",
-                obstacle.cause().equals(Obstacle.PAUSED) ? NOTE : WARNING,
+                obstacle.cause().equals(Obstacle.PAUSED) || Set.of("spread", "leaders").contains(obstacle.rule()) ? NOTE : WARNING,
                 obstacle.node(),
                 Words.stopped(parts[0]),
                 parts.length > 1 ? Words.stopped(parts[1]) : "See 'varve shards list'.");

@@ -288,6 +288,18 @@ class ChecksTest {
     }
 
     @Test
+    void nodesThatRunWithEmptyDisksAreNeitherToBeStartedNorAddedWithoutALeader() {
+        List<Member> members = List.of(
+                voter("a"),
+                member("b", "follower", false, true, 0, null, "0.3.0"),
+                member("c", "follower", false, true, 0, null, "0.3.0"));
+        List<Finding> found =
+                ClusterChecks.check(new ClusterStatus("kv", "a", null, 1, 5, "0.3.0", members, List.of()), 0, NOW);
+        assertThat(found).map(Finding::remedy).noneMatch(text -> text.contains("Start") || text.contains("cluster add"));
+        assertThat(found.getLast().remedy()).contains("empty disk", "--force-new-cluster");
+    }
+
+    @Test
     void votersAreOddAndVersionsEqual() {
         Member learner = new Member("d", null, "follower", false, true, true, 100, 100, 0, null, "0.3.0", null);
         assertThat(cluster("a", voter("a"), voter("b"), voter("c"), learner)).isEmpty();

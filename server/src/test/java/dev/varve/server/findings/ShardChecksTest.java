@@ -137,10 +137,43 @@ class ShardChecksTest {
     @Test
     void shardsWithoutALeaderAreGroupedByTheirLostNodes() {
         shard("a:behind", "b:silent", "c:silent");
-        shard("a:behind", "b:silent", "c:failed");
+        shard("a:behind", "b:silent", "c:silent");
         assertThat(text()).contains("Shards 1 and 2 have no leader", "Start b, c");
         shard("a:behind", "b:behind", "c:behind");
         assertThat(found()).containsExactly("error shard-no-leader", "error shard-no-leader");
+    }
+
+    @Test
+    void aNodeThatRunsIsNotToBeStarted() {
+        shard("a:behind", "b:silent", "c:missing");
+        assertThat(text()).contains("c runs without the data", "Start b, or repair");
+
+        shards.clear();
+        shard("a:behind", "b:silent", "c:failed");
+        assertThat(text()).contains("Start b, or repair", "Check the disk of c");
+
+        shards.clear();
+        shard("a:behind", "b:missing", "c:fetching");
+        job("refill", "fetch", null, "c", Duration.ZERO);
+        assertThat(text()).contains("b, c run without the data", "shards recover").doesNotContain("Start");
+    }
+
+    @Test
+    void noReplacementIsAnnouncedThatCannotHappen() {
+        balancer = new ShardStatus.Balancer(false, GIB, GIB, 600, 600, 0, List.of());
+        shard("a:leader", "b", "c:silent");
+        nodes.set(2, new Node("c", false, 1, 0, 0));
+        assertThat(text()).as("no target").doesNotContain("The balancer");
+        nodes.add(new Node("full", true, 0, 64, 2 * GIB, 10 * GIB, null, false, false, 0));
+        assertThat(text()).as("over 80 %").doesNotContain("The balancer");
+        nodes.add(new Node("d", true, 0, 64, 9 * GIB, 10 * GIB, null, false, false, 0));
+        assertThat(text()).contains("The balancer replaces");
+
+        nodes.add(new Node("e", false, 0, 0, 0));
+        assertThat(text()).as("the root has no majority").doesNotContain("The balancer");
+        nodes.removeLast();
+        Stream.of("e", "f").forEach(name -> nodes.add(new Node(name, false, 1, 0, 0, 0, null, false, false, 0)));
+        assertThat(text()).as("over a third is silent").doesNotContain("The balancer");
     }
 
     @Test
@@ -155,6 +188,7 @@ class ShardChecksTest {
     @Test
     void theChildOfASplitThatFindsNoLeaderIsAnError() {
         shard("a:leader", "b", "c");
+        shard("a:behind", "b:missing", "c:missing");
         job("split", "link", 2, "", Duration.ofSeconds(59));
         assertThat(found()).isEmpty();
 
@@ -191,10 +225,11 @@ class ShardChecksTest {
                 List.of(
                         new Obstacle("size", Obstacle.EMPTY_SHARDS, 1, "a", "Node a.b has 1.5 GiB. Add one. Or two"),
                         new Obstacle("replace", Obstacle.NO_MAJORITY, 1, null, "Too few run. Start them."),
+                        new Obstacle("spread", Obstacle.NO_TARGET, null, "d", "It gets no more. Free space."),
                         new Obstacle("count", Obstacle.PAUSED, null, null, "It is paused"),
                         new Obstacle("drain", Obstacle.NO_TARGET, null, "b", "No node has room. Add one.")));
 
-        assertThat(found()).containsExactly("warning shard-limit a", "note shard-balancer", "warning shard-balancer b");
+        assertThat(found()).containsExactly("warning shard-limit a", "note shard-balancer d", "note shard-balancer", "warning shard-balancer b");
         assertThat(findings().getFirst().message()).isEqualTo("Node a.b has 1.5 GiB.");
         assertThat(findings().getFirst().remedy()).isEqualTo("Add one. Or two.");
     }

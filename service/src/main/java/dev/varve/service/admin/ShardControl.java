@@ -259,6 +259,7 @@ public final class ShardControl {
                 shard.leader(),
                 shard.sizeBytes(),
                 shard.liveBytes(),
+                shard.dataBytes() < 0 ? null : shard.dataBytes(),
                 shard.replicas().stream()
                         .map(replica -> new ShardStatus.Replica(
                                 replica.node(),

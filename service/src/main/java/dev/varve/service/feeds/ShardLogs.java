@@ -1,6 +1,7 @@
 package dev.varve.service.feeds;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Outage;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
@@ -192,6 +193,6 @@ public final class ShardLogs {
     private static ServiceException noLeader(int shard) {
         return new ServiceException(
                 ServiceException.Kind.NO_LEADER,
-                "this node has reached no leader of shard " + shard + " in time. Try again, or use another node");
+                Outage.of(shard) + ". Try again, or use another node");
     }
 }

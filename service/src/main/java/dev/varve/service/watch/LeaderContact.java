@@ -2,6 +2,7 @@ package dev.varve.service.watch;
 
 import dev.varve.commands.Consistency;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Outage;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.ShardLogs;
@@ -66,11 +67,11 @@ final class LeaderContact {
             }
         }
 
-        void requireRecent(long openedNanos, long nowNanos) {
+        void requireRecent(int shard, long openedNanos, long nowNanos) {
             if (isOlder(openedNanos, nowNanos, SILENCE_NANOS_MAX)
                     && isOlder(confirmedNanos.get(), nowNanos, SILENCE_NANOS_MAX)) {
                 throw new ServiceException(
-                        ServiceException.Kind.NO_LEADER, "no leader confirms that this node has the newest writes");
+                        ServiceException.Kind.NO_LEADER, shard == Descriptor.ROOT ? "no leader confirms that this node has the newest writes" : Outage.of(shard));
             }
         }
     }
@@ -111,7 +112,7 @@ final class LeaderContact {
                     logs.confirm(
                             List.of(shard.range()), deadlineNanos, (found, failure) -> rounds.ended(nowNanos, failure));
                 }
-                rounds.requireRecent(openedNanos, nowNanos);
+                rounds.requireRecent(shard.id(), openedNanos, nowNanos);
             }
         } else if (isNeeded()) {
             if (ofRoot.isDue(nowNanos)) {
@@ -119,7 +120,7 @@ final class LeaderContact {
                         .awaitCurrent(
                                 Consistency.LINEARIZABLE, deadlineNanos, failure -> ofRoot.ended(nowNanos, failure));
             }
-            ofRoot.requireRecent(openedNanos, nowNanos);
+            ofRoot.requireRecent(Descriptor.ROOT, openedNanos, nowNanos);
         }
     }
 

@@ -6,10 +6,13 @@ import static java.util.Comparator.comparingLong;
 
 import dev.varve.sharding.balance.ClusterPicture.Shard;
 import dev.varve.sharding.balance.Plan.Cause;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -30,8 +33,6 @@ public final class Balancer {
 
     /** A node blames empty shards for its limit if they are this fraction (1/4) of its replicas. */
     private static final int EMPTY_PARTS = 4;
-
-    private static final int REASONS_MAX = 4;
 
     private final Draft draft;
     private final List<Shard> shards;
@@ -252,7 +253,7 @@ public final class Balancer {
                     .filter(to -> to.fullness(shard.sizeBytes()) <= from.fullness(-shard.sizeBytes()))
                     .filter(to -> accepts(shard, from, to, Host.FULL))
                     .toList();
-            if (!targets.isEmpty() && !empty.contains(shard.id())) {
+            if (!targets.isEmpty() && !draft.isTiny(shard)) {
                 possible = true;
                 if (mayMove(shard, from) && moveToBest(Rule.SPACE, shard, from, targets)) {
                     break;
@@ -283,6 +284,66 @@ public final class Balancer {
                 }
             }
         }
+        for (Host to : draft.usable) {
+            String why = to.receives ? null : whyPassedOver(to, sources);
+            if (why != null) {
+                draft.obstacle(
+                        Rule.SPREAD,
+                        Cause.NO_TARGET,
+                        0,
+                        to,
+                        () -> "'" + to.name + "' has fewer replicas than other nodes, and gets no more, because "
+                                + why);
+            }
+        }
+    }
+
+    /** Returns the cause and the remedy; null if a node has its share of replicas, or only waits for its turn. */
+    private @Nullable String whyPassedOver(Host to, List<Host> sources) {
+        record Offer(Shard shard, Host from) {}
+        List<Host> richer = sources.stream()
+                .filter(from -> from.replicas() >= to.replicas() + 2)
+                .toList();
+        String byHand = ", or give it a replica with 'varve shards move'.";
+        if (richer.isEmpty()) {
+            return null;
+        } else if (!to.hasSparePlaces()) {
+            return "its memory allows no more beside those for splits. Raise its --memory.";
+        } else if (!to.staysBelow(Host.ROOMY, 0)) {
+            return "its disk is " + Math.round(100 * to.fullness(to.outgoingBytes)) + " % full, and the limit for such"
+                    + " moves is 60 %. Free some space there" + byHand;
+        }
+        List<Offer> offers = richer.stream()
+                .flatMap(from -> from.shards.stream().map(shard -> new Offer(shard, from)))
+                .filter(offer -> !offer.shard.voters().contains(to.name) && zoneCost(offer.shard, offer.from, to) <= 0)
+                .toList();
+        List<Offer> fitting = offers.stream()
+                .filter(offer -> to.staysBelow(Host.ROOMY, offer.shard.sizeBytes()))
+                .toList();
+        if (offers.isEmpty()) {
+            return "each of their shards has a replica in its zone already. Give all zones equally many nodes.";
+        } else if (fitting.isEmpty()) {
+            return "each of their replicas would fill its disk beyond 60 %. Free some space there" + byHand;
+        } else if (fitting.stream()
+                .anyMatch(offer -> draft.isBusy(offer.shard)
+                        || (mayMove(offer.shard, offer.from) && to.refusal(offer.shard) == null))) {
+            return null;
+        }
+        Offer first = fitting.getFirst();
+        return "no shard may move there now: shard " + first.shard.id() + " " + hindrance(first.shard, first.from)
+                + ". Wait" + byHand;
+    }
+
+    /** Returns why a shard without a job does not move to a node that has room for it. */
+    private String hindrance(Shard shard, Host from) {
+        if (!shard.isWhole()) {
+            return "lacks a leader or a replica";
+        } else if (!shard.leftovers().isEmpty()) {
+            return "has yet to delete an old replica";
+        } else if (draft.isUncollected(shard)) {
+            return "has yet to free the space of deleted or moved keys";
+        }
+        return rests(shard, from) ? "rests after its last job (--rest)" : "rests after a cancelled move (--rest)";
     }
 
     /** Takes a replica of such a size that the disks even out together with the numbers. */
@@ -304,6 +365,22 @@ public final class Balancer {
                     shard -> shard.isWhole() && !shard.past().leaderRests(),
                     to -> to.leads + 2 <= from.leads && to.staysBelow(Host.FULL, 0));
         }
+        for (Host to : draft.usable) {
+            if (!to.staysBelow(Host.FULL, 0) && to.shards.stream().anyMatch(shard -> isLedByBusier(shard, to))) {
+                draft.obstacle(
+                        Rule.LEADERS,
+                        Cause.NO_TARGET,
+                        0,
+                        to,
+                        () -> "'" + to.name + "' leads fewer shards than other nodes, and gets no more, because its"
+                                + " disk is too full. Free some space there, or add a node.");
+            }
+        }
+    }
+
+    private boolean isLedByBusier(Shard shard, Host than) {
+        String leader = shard.leader();
+        return leader != null && draft.host(leader).leads >= than.leads + 2;
     }
 
     // ---- Their steps ----
@@ -319,7 +396,7 @@ public final class Balancer {
                     shard.id(),
                     from,
                     () -> "The replica of shard " + shard.id() + " on '" + from.name + "' cannot be replaced, since"
-                            + " too few replicas of that shard run. Start their nodes.");
+                            + " too few replicas of that shard run. Run 'varve doctor'.");
         } else if (!draft.isIdle(shard) || others + 1 <= count / 2) {
             return;
         } else if (count > replicas && others > (count - 1) / 2 && (shard.isUselessOn(from) || others >= replicas)) {
@@ -357,21 +434,21 @@ public final class Balancer {
     }
 
     private String noTarget(Shard shard, @Nullable Host from) {
-        List<String> reasons = sorted(others(shard), Comparator.comparing(host -> host.refusal(shard) == null)).stream()
-                .map(host -> "'" + host.name + "' "
-                        + (host.refusal(shard) == null ? "is in the zone of another replica" : host.refusal(shard)))
+        Map<String, List<String>> byReason = new LinkedHashMap<>();
+        for (Host host : sorted(others(shard), Comparator.comparing(host -> host.refusal(shard) == null))) {
+            String reason = Objects.requireNonNullElse(host.refusal(shard), "is in the zone of another replica");
+            byReason.computeIfAbsent(reason, _ -> new ArrayList<>()).add("'" + host.name + "'");
+        }
+        List<String> reasons = byReason.entrySet().stream()
+                .map(each -> (each.getValue().size() > 1 ? "each of " : "") + String.join(", ", each.getValue()) + " "
+                        + each.getKey())
                 .toList();
         return "No node can take "
                 + (from == null
                         ? "a further replica of shard " + shard.id()
                         : "the replica of shard " + shard.id() + " from '" + from.name + "'")
                 + ": "
-                + (reasons.isEmpty()
-                        ? "all nodes have one"
-                        : reasons.stream().limit(REASONS_MAX).collect(Collectors.joining(", ")))
-                + (reasons.size() > REASONS_MAX
-                        ? ", and " + (reasons.size() - REASONS_MAX) + " more cannot either"
-                        : "")
+                + (reasons.isEmpty() ? "all nodes have one" : String.join(", ", reasons))
                 + ". Add a node, or choose one with 'varve shards move'.";
     }
 

@@ -18,8 +18,8 @@ public record ClusterPicture(
     /** A shard is split before it exceeds this fraction (1/8) of the smallest disk. */
     private static final int DISK_PARTS = 8;
 
-    /** A shard is empty below this fraction of the size at which it would be split. */
-    private static final int EMPTY_PARTS = 1024;
+    /** A shard is empty below this fraction of the size of a full one. */
+    static final int EMPTY_PARTS = 1024;
 
     /**
      * One node.
@@ -79,6 +79,11 @@ public record ClusterPicture(
             return leader != null && running.size() == voters.size();
         }
 
+        /** Returns whether its own keys are known to be smaller than a size. */
+        boolean isBelow(long bytes) {
+            return ownBytes >= 0 && ownBytes < bytes;
+        }
+
         /** Returns whether a voter's replica is of no use, so that any other place for it is better. */
         boolean isUselessOn(Host host) {
             return !host.answers || failed.contains(host.name);
@@ -111,11 +116,13 @@ public record ClusterPicture(
                 .reduce(settings.maxShardBytes(), Math::min);
     }
 
-    /** Returns the shards that have almost no data. */
+    /**
+     * Returns the shards that have almost no data. The size limit alone is no measure for that: the shards may have been
+     * split under a lower one, which a restore forgets.
+     */
     public List<Shard> emptyShards() {
-        long leastBytes = splitBytes() / EMPTY_PARTS;
-        return shards.stream()
-                .filter(shard -> shard.ownBytes >= 0 && shard.ownBytes < leastBytes)
-                .toList();
+        long largestBytes = shards.stream().mapToLong(Shard::ownBytes).max().orElse(0);
+        long leastBytes = Math.max(1, Math.min(splitBytes(), 2 * largestBytes) / EMPTY_PARTS);
+        return shards.stream().filter(shard -> shard.isBelow(leastBytes)).toList();
     }
 }

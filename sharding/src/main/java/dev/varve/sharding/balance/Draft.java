@@ -100,9 +100,18 @@ final class Draft {
         return shard.ownBytes() >= 0 && shard.sizeBytes() > 2 * shard.ownBytes() + splitBytes;
     }
 
+    /** Returns whether a shard is too small to relieve a disk. */
+    boolean isTiny(Shard shard) {
+        return shard.isBelow(splitBytes / ClusterPicture.EMPTY_PARTS);
+    }
+
     /** Returns whether a shard has a leader, and neither a job nor a step. */
     boolean isIdle(Shard shard) {
-        return shard.leader() != null && shard.job() == null && !planned.contains(shard.id());
+        return shard.leader() != null && !isBusy(shard);
+    }
+
+    boolean isBusy(Shard shard) {
+        return shard.job() != null || planned.contains(shard.id());
     }
 
     /** A node sends one move at a time, and receives one. */

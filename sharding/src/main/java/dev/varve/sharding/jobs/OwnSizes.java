@@ -39,6 +39,9 @@ final class OwnSizes {
 
     private static final long AGE_NANOS_MAX = TimeUnit.MINUTES.toNanos(1);
 
+    /** Deletes hardly change a store at first. So a quick sample is repeated after so many times its duration. */
+    private static final int AGE_FACTOR = 500;
+
     /** A pause between two passes is at least so many times as long as a pass. */
     private static final int PAUSE_FACTOR = 20;
 
@@ -55,8 +58,11 @@ final class OwnSizes {
     @GuardedBy("this")
     private long dueNanos;
 
-    /** @param ownBytes negative if the sample has failed */
-    private record Measured(long version, long appliedIndex, long liveBytes, long nanos, long ownBytes) {}
+    /**
+     * @param oldNanos from when on any write makes the next sample due
+     * @param ownBytes negative if the sample has failed
+     */
+    private record Measured(long version, long appliedIndex, long liveBytes, long oldNanos, long ownBytes) {}
 
     OwnSizes(ShardHost host, NodeCalls calls, Ticker ticker) {
         this.host = host;
@@ -65,13 +71,10 @@ final class OwnSizes {
         this.dueNanos = ticker.nanos();
     }
 
-    /**
-     * Returns the known sizes by the ids of the shards, and begins to measure those that are missing or old. Nothing is
-     * read while the balancer is paused.
-     */
+    /** Returns the known sizes by the ids of the shards, and begins to measure those that are missing or old. */
     synchronized Map<Integer, Long> of(Collection<NodeReport.Replica> replicas, Catalogue.Balancing settings) {
         Map<Integer, NodeReport.Replica> led = replicas.stream()
-                .filter(replica -> replica.leads() && replica.report().shard() != Descriptor.ROOT && !settings.paused())
+                .filter(replica -> replica.leads() && replica.report().shard() != Descriptor.ROOT)
                 .collect(Collectors.toMap(replica -> replica.report().shard(), replica -> replica));
         sizes.entrySet().removeIf(known -> {
             NodeReport.Replica replica = led.get(known.getKey());
@@ -99,7 +102,7 @@ final class OwnSizes {
                                 || last.appliedIndex != replica.report().appliedIndex())
                         && (Math.abs(replica.report().liveBytes() - last.liveBytes)
                                         > Math.abs(last.ownBytes) / CHANGE_PARTS
-                                || now - last.nanos >= AGE_NANOS_MAX));
+                                || now - last.oldNanos >= 0));
     }
 
     private void measure(List<NodeReport.Replica> due, long pauseNanos) {
@@ -110,7 +113,9 @@ final class OwnSizes {
             Descriptor descriptor = reported.descriptor();
             if (replica != null && descriptor != null) {
                 long liveBytes = reported.report().liveBytes();
+                long startNanos = ticker.nanos();
                 long ownBytes = Math.min(liveBytes, sample(replica.store().state(), descriptor, liveBytes));
+                long ageNanos = Math.min(AGE_NANOS_MAX, AGE_FACTOR * (ticker.nanos() - startNanos));
                 synchronized (this) {
                     sizes.put(
                             shard,
@@ -118,7 +123,7 @@ final class OwnSizes {
                                     descriptor.version(),
                                     reported.report().appliedIndex(),
                                     liveBytes,
-                                    ticker.nanos(),
+                                    startNanos + ageNanos,
                                     ownBytes));
                 }
             }

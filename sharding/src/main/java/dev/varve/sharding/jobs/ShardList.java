@@ -1,11 +1,13 @@
 package dev.varve.sharding.jobs;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ReplicaReport;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.storage.KeyRange;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
@@ -13,13 +15,14 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The shards of a cluster, by the catalogue of one node and the reports of all.
  *
  * @param replicas the number of replicas that each shard should have; 0 if the cluster has no shards
- * @param shards in the order of their keys. The child of a split appears once it has a leader
+ * @param shards in the order of their keys. The child of a split appears once the split is written
  * @param jobs the running jobs and the last ones that have ended, by ascending numbers
  * @param balancer what the root's leader reports
  */
@@ -42,9 +45,16 @@ public record ShardList(
      * @param leader the node that leads, or null
      * @param sizeBytes the size of its files. After a split, parent and child share some of them
      * @param liveBytes the part of these that is still needed, before compression
+     * @param dataBytes the estimated size of its live keys and values; -1 unless its leader has measured that
      */
     public record Shard(
-            int id, KeyRange range, @Nullable String leader, long sizeBytes, long liveBytes, List<Replica> replicas) {}
+            int id,
+            KeyRange range,
+            @Nullable String leader,
+            long sizeBytes,
+            long liveBytes,
+            long dataBytes,
+            List<Replica> replicas) {}
 
     /**
      * One replica.
@@ -113,9 +123,10 @@ public record ShardList(
                 (leader != null ? leader : picture.replicas(Descriptor.ROOT).getFirst()).voters();
         Set<String> nodes = new LinkedHashSet<>(picture.nodes());
         catalogue.shards().forEach(shard -> nodes.addAll(catalogue.nodes(shard))); // The root may lack a silent one.
+        nodes.addAll(catalogue.drained());
         return new ShardList(
                 catalogue.replicas(),
-                catalogue.listed().stream()
+                rows(catalogue, picture).stream()
                         .map(row -> shard(row, catalogue, picture))
                         .sorted(Comparator.comparing(shard -> Descriptor.start(shard.range), Arrays::compareUnsigned))
                         .toList(),
@@ -128,11 +139,47 @@ public record ShardList(
                 balancer);
     }
 
+    /** Returns the rows of the catalogue as they will be when the children of all written splits are listed. */
+    private static List<Catalogue.Listed> rows(Catalogue catalogue, Picture picture) {
+        List<Catalogue.Listed> rows = new ArrayList<>(catalogue.listed());
+        rows.addFirst(new Catalogue.Listed(Descriptor.UNSHARDED, List.of()));
+        for (int i = 0; i < rows.size(); i++) {
+            Catalogue.Listed row = rows.get(i);
+            Descriptor parent = newest(row.descriptor(), catalogue.jobOf(row.id()), picture);
+            rows.set(i, new Catalogue.Listed(parent, row.voters(), row.epoch()));
+            for (Descriptor.Child child : parent.children()) {
+                if (catalogue.listed(child.id()) == null) {
+                    List<String> members = picture.replicas(child.id()).stream()
+                            .map(NodeReport.Replica::members)
+                            .filter(reported -> !reported.isEmpty())
+                            .findFirst()
+                            .orElse(child.members());
+                    rows.add(new Catalogue.Listed(parent.first(child), members));
+                }
+            }
+        }
+        return rows.subList(1, rows.size());
+    }
+
+    /** The row of a job also tells of a split that no running replica has applied. */
+    private static Descriptor newest(Descriptor listed, @Nullable Job job, Picture picture) {
+        Descriptor newest = picture.replicas(listed.id()).stream()
+                .flatMap(replica -> Stream.ofNullable(replica.descriptor()))
+                .reduce(listed, Descriptor::newer);
+        boolean lacksSplit = job != null
+                && job.step() == Job.Step.LINK
+                && job.shard() == newest.id()
+                && newest.children().stream().noneMatch(child -> child.id() == job.child());
+        return job != null && lacksSplit ? newest.split(job.key(), job.child(), job.nodes()) : newest;
+    }
+
     private static Shard shard(Catalogue.Listed row, Catalogue catalogue, Picture picture) {
         NodeReport.Replica leader = picture.leader(row.id());
         List<NodeReport.Replica> present = picture.replicas(row.id());
         List<String> wanted = catalogue.nodes(row.id());
         Set<String> nodes = new TreeSet<>(wanted);
+        row.voters().forEach(member -> nodes.add(MessageIds.node(member)));
+        NodeReport ofLeader = leader == null ? null : picture.reports().get(leader.node());
         present.forEach(replica -> nodes.add(replica.node()));
         ReplicaReport sizes = leader != null
                 ? leader.report()
@@ -146,6 +193,7 @@ public record ShardList(
                 leader == null ? null : leader.node(),
                 sizes == null ? 0 : sizes.sizeBytes(),
                 sizes == null ? 0 : sizes.liveBytes(),
+                ofLeader == null ? -1 : ofLeader.ownBytes().getOrDefault(row.id(), -1L),
                 nodes.stream()
                         .map(node -> replica(node, row, wanted.contains(node), leader, picture))
                         .toList());

@@ -11,6 +11,7 @@ import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.node.ReplicaReport.State;
 import dev.varve.sharding.balance.Balancer;
+import dev.varve.sharding.balance.ClusterPicture;
 import dev.varve.sharding.balance.Plan;
 import dev.varve.sharding.balance.Plan.Cause;
 import dev.varve.sharding.balance.Rule;
@@ -24,6 +25,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
 /** From the reports of the nodes to the rows of the balancer's jobs. */
@@ -35,10 +37,14 @@ class BalancerMemoryTest {
     private long nanos;
 
     private Plan plan() {
+        return Balancer.plan(picture());
+    }
+
+    private ClusterPicture picture() {
         Picture picture = scene.picture();
         memory.observe(scene.catalogue, picture, nanos);
-        return Balancer.plan(memory.picture(
-                scene.catalogue, picture, Objects.requireNonNull(picture.leader(0)), false, wantedLearners::contains));
+        return memory.picture(
+                scene.catalogue, picture, Objects.requireNonNull(picture.leader(0)), false, wantedLearners::contains);
     }
 
     private Plan after(int minutes) {
@@ -169,7 +175,83 @@ class BalancerMemoryTest {
         memory = new BalancerMemory();
 
         assertThat(after(9).steps()).isEmpty();
+        assertThat(passedOver("d")).contains("rests after its last job");
         assertThat(after(1).steps()).map(Plan.Step::rule).containsExactly(Rule.SPREAD, Rule.LEADERS);
+    }
+
+    /** Gives a, b and c a second shard, so that each has two replicas more than d and e. */
+    private void addSecondShard() {
+        Descriptor parent = FIRST.split(bytes("m"), 2, THREE);
+        for (Descriptor each : List.of(parent, Scene.child(parent))) {
+            scene.group(each, THREE);
+            scene.write(new Catalogue.Listed(each, THREE));
+        }
+    }
+
+    private String passedOver(String node) {
+        return plan().obstacles().stream()
+                .filter(obstacle -> obstacle.rule() == Rule.SPREAD && node.equals(obstacle.node()))
+                .peek(obstacle -> assertThat(obstacle.cause()).as("known to 0.4.0").isEqualTo(Cause.NO_TARGET))
+                .map(Plan.Obstacle::text)
+                .collect(Collectors.joining());
+    }
+
+    @Test
+    void eachNodeThatGetsNoReplicaHasAReason() {
+        assertThat(plan().obstacles()).as("no node lacks its share").isEmpty();
+        addSecondShard();
+        assertThat(plan().obstacles()).as("e waits for its turn").isEmpty();
+
+        scene.diskBytes = scene.roomBytes * 100 / 37;
+        assertThat(passedOver("d"))
+                .startsWith("'d' has fewer replicas than other nodes, and gets no more, because its disk is 63 % full")
+                .contains("varve shards move");
+        assertThat(passedOver("e")).contains("63 % full");
+        scene.diskBytes = scene.roomBytes * 100 / 42;
+        assertThat(passedOver("d")).contains("would fill its disk beyond 60 %");
+        scene.diskBytes = 0;
+
+        scene.replicaLimit = 2;
+        assertThat(passedOver("d")).contains("--memory");
+        scene.replicaLimit = 8;
+
+        scene.zones.putAll(Map.of("a", "1", "b", "2", "c", "3", "d", "1", "e", "1"));
+        scene.request(new Wish.Balance(BalancerChange.pausing(true)));
+        assertThat(passedOver("d")).as("a can give it one").isEmpty();
+        scene.silent.add("c");
+        assertThat(passedOver("d")).contains("lacks a leader or a replica");
+        scene.replica("a", 0).leads = false;
+        scene.replica("b", 0).leads = true;
+        scene.silent.add("a");
+        assertThat(passedOver("d")).contains("has a replica in its zone");
+    }
+
+    @Test
+    void aNodeThatIsTooFullToLeadHasAReason() {
+        addSecondShard();
+        scene.diskBytes = 10 * scene.roomBytes;
+        assertThat(plan().obstacles())
+                .filteredOn(obstacle -> obstacle.rule() == Rule.LEADERS)
+                .map(Plan.Obstacle::node)
+                .containsExactly("b", "c");
+    }
+
+    @Test
+    void aRepairWithoutATargetHasAReasonForEachNode() {
+        scene.diskBytes = 10 * scene.roomBytes;
+        scene.request(new Wish.Drain("c", true));
+        assertThat(plan().obstacles().getFirst().text()).contains("each of 'd', 'e' would be over 80 % full");
+    }
+
+    @Test
+    void shardsFromALowerSizeLimitAreNotEmpty() {
+        addSecondShard();
+        scene.ownBytes.putAll(Map.of(1, 4L << 20, 2, 1L << 20));
+        assertThat(picture().emptyShards()).isEmpty();
+        scene.ownBytes.put(2, 100L);
+        assertThat(picture().emptyShards()).map(ClusterPicture.Shard::id).containsExactly(2);
+        scene.ownBytes.putAll(Map.of(1, 0L, 2, 0L));
+        assertThat(picture().emptyShards()).hasSize(2);
     }
 
     @Test

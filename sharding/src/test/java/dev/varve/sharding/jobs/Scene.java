@@ -30,6 +30,10 @@ final class Scene {
     long nowMicros = 1;
     int replicaLimit = 8;
     long roomBytes = 1 << 30;
+
+    /** 0 stands for twice the room. */
+    long diskBytes;
+
     final Map<String, String> zones = new HashMap<>();
     final Map<Integer, Long> ownBytes = new HashMap<>();
     final Set<String> silent = new HashSet<>();
@@ -132,7 +136,7 @@ final class Scene {
                     roomBytes,
                     reported,
                     Map.of(1L, "w"),
-                    new NodeReport.Machine(zones.getOrDefault(node, ""), 2 * roomBytes, roomBytes),
+                    new NodeReport.Machine(zones.getOrDefault(node, ""), diskBytes == 0 ? 2 * roomBytes : diskBytes, roomBytes),
                     ownBytes,
                     BalancerReport.NONE);
             if (!silent.contains(node)) {

@@ -75,7 +75,8 @@ export function mapCard(view, actions) {
     h('div', nodes.length > LEVEL_NAMES_MAX ? 'map upright' : 'map', table('Shards by node', [
       ['Shard', (shard) => [h('b', null, shard.id), h('small', 'brief', keys(shard))], 'name'],
       ...nodes.map(column),
-      ['Size', (shard) => measure(size(shard.sizeBytes), shard.sizeBytes / largest, 2), bySize ? 'num' : 'num wide'],
+      ['Data', ({ dataBytes }) => (typeof dataBytes === 'number' ? size(dataBytes) : '–'), 'num wide'],
+      ['Files', (shard) => measure(size(shard.sizeBytes), shard.sizeBytes / largest, 2), bySize ? 'num' : 'num wide'],
       ['Requests', (shard) => measure(perSecond(load.of(shard)), load.of(shard) / busiest, 1),
         bySize ? 'num wide' : 'num'],
       ['', tools, 'num'],

@@ -27,20 +27,53 @@ const BUTTONS_MAX = 4;
 /** @param {Shard} shard @param {Shards} status */
 const hasJob = (shard, { jobs }) => jobs.some((job) => isRunning(job) && job.shard === shard.id);
 
+/** The balancer leaves this part of a disk free. */
+const FREE_SHARE = 0.2;
+
+/** The members whose nodes run without the data. @param {Shard} shard @param {Shards} status */
+const emptied = (shard, status) => members(shard, status.jobs)
+  .filter(({ state }) => state === 'missing' || (state === 'fetching' && isRefilled(shard, status)));
+
 /** @param {Shards} status @returns {Trouble[]} */
-function withoutLeader({ shards }) {
-  const lost = shards.flatMap((shard) => (shard.leader ? [] : shard.replicas.filter(isLost)));
-  const nodes = [...new Set(lost.map(({ node }) => node))].sort();
-  return leaderless(shards) ? [{ key: 'leader', tone: 'bad', message: leaderless(shards),
-    remedy: nodes.length ? [`A leader needs most replicas of its shard. Bring back ${listed(nodes)}. If the replicas `,
-      'are lost for good, see ', h('code', null, 'varve help shards recover'), '.']
-      : 'An election takes some seconds. If this lasts, check the network between the nodes.' }] : [];
+function withoutLeader(status) {
+  const { shards, jobs } = status;
+  const stopped = shards.filter((shard) => !shard.leader);
+  const down = stopped.flatMap((shard) => members(shard, jobs))
+    .filter((replica) => isLost(replica) && replica.state !== 'missing');
+  const nodes = [...new Set(down.map(({ node }) => node))].sort();
+  const help = [h('code', null, 'varve help shards recover'), '.'];
+  const remedy = stopped.some((shard) =>
+    !isNew(shard, status) && 2 * emptied(shard, status).length >= members(shard, jobs).length)
+    ? ['Too many nodes run without their data, so no leader can be elected. See ', help]
+    : nodes.length ? [`A leader needs most replicas of its shard. Bring back ${listed(nodes)}. If the replicas `,
+      'are lost for good, see ', help]
+      : 'An election takes some seconds. If this lasts, check the network between the nodes.';
+  return stopped.length ? [{ key: 'leader', tone: 'bad', message: leaderless(shards), remedy }] : [];
 }
 
-/** Says when the balancer replaces the replicas of a silent node. @param {ShardNode} node @param {Shards} status */
-function outlook(node, { balancer }) {
+/** @param {ShardNode[]} nodes */
+const silentShare = (nodes) => nodes.filter((node) => !node.answers).length / nodes.length;
+
+/** The balancer runs on the leader of the root. @param {Shards} status */
+const isRootDown = ({ nodes }) => silentShare(nodes.filter((node) => node.votes)) >= 1 / 2;
+
+/** Whether the balancer finds a node for a further replica. @param {Shard} shard @param {Shards} status */
+const hasTarget = (shard, { nodes }) =>
+  targets(shard, '', nodes).some((node) => node.roomBytes - shard.sizeBytes >= FREE_SHARE * node.diskBytes);
+
+/**
+ * Says when the balancer replaces the replicas of a silent node, by the rule of ShardChecks.java.
+ * @param {ShardNode} node @param {Shard[]} shards those that have a leader @param {Shards} status
+ */
+function outlook(node, shards, status) {
+  const { balancer, nodes } = status;
   if (!balancer || balancer.paused) return 'The balancer is paused, so it does not replace them.';
+  if (isRootDown(status)) return 'The balancer stands still, because too few voters of the root answer.';
+  if (!node.draining && silentShare(nodes.filter((each) => each.answers || each.replicas > 0 || each.votes)) > 1 / 3) {
+    return 'The balancer replaces nothing while more than a third of the nodes are silent.';
+  }
   if (balancer.obstacles.some((obstacle) => obstacle.node === node.id)) return 'The balancer cannot do that now.';
+  if (!shards.every((shard) => hasTarget(shard, status))) return 'The balancer may find no node with enough room.';
   const leftSeconds = node.draining ? 0 : balancer.replaceAfterSeconds - node.silentSeconds;
   return leftSeconds > 0 ? `The balancer does that in ${duration(leftSeconds * 1000)}.`
     : 'The balancer does that as soon as it can.';
@@ -51,14 +84,16 @@ function silent(node, actions) {
   const { status } = actions;
   const hit = status.shards.filter((shard) => members(shard, status.jobs).some((each) => each.node === node.id));
   if (node.answers || hit.length === 0) return [];
-  const placeable = hit.filter((shard) => targets(shard, node.id, status.nodes).length > 0);
-  const movable = placeable.filter((shard) => shard.leader && !hasJob(shard, status));
-  const fragile = hit.some((shard) => shard.leader && spareReplicas(shard, status.jobs) <= 0);
+  const led = hit.filter((shard) => shard.leader);
+  const placeable = led.filter((shard) => targets(shard, node.id, status.nodes).length > 0);
+  const movable = placeable.filter((shard) => !hasJob(shard, status));
+  const fragile = led.some((shard) => spareReplicas(shard, status.jobs) <= 0);
   return [{ key: `silent ${node.id}`, tone: 'warn',
     message: `${shardsHave(hit)} lost a replica, because ${node.id} does not answer.`,
     remedy: [fragile && 'One more failure can stop a shard. ', placeable.length
-      ? `Start ${node.id}, or move its replicas to other nodes. ${outlook(node, status)}`
-      : `Start ${node.id}, or add a node that can take its replicas.`],
+      ? `Start ${node.id}, or move its replicas to other nodes. ${outlook(node, led, status)}`
+      : `Start ${node.id}${led.length ? ', or add a node that can take its replicas' : ''}.`,
+    led.length < hit.length && ' The replicas of a shard without a leader cannot be moved or replaced.'],
     buttons: [movable.slice(0, BUTTONS_MAX).map((shard) => actions.move(shard, node.id)),
       movable.length > 1 && !node.draining && actions.drain(node)] }];
 }
@@ -76,18 +111,23 @@ const broken = (shard, actions) => members(shard, actions.status.jobs)
     || (state === 'fetching' && isRefilled(shard, actions.status)))
   .map(({ node, state, trouble }) => /** @type {Trouble} */ ({ key: `broken ${shard.id} ${node}`, tone: 'warn',
     message: `Shard ${shard.id} has lost its replica on ${node}${trouble ? `: ${trouble}` : ''}.`,
-    remedy: state === 'failed' ? `Remove the cause and restart ${node}, or move the replica.`
-      : `${node} fetches it again by itself. If it cannot, move the replica.`,
+    remedy: state === 'failed' ? `Remove the cause and restart ${node}${shard.leader ? ', or move the replica' : ''}.`
+      : shard.leader && !isRootDown(actions.status)
+        ? `${node} fetches it again by itself. If it cannot, move the replica.`
+        : `${node} can fetch it only when the shard and the root have leaders.`,
     buttons: shard.leader && actions.move(shard, node) }));
 
 /** A restore or a recovery leaves one replica of a shard. @param {Actions} actions @returns {Trouble[]} */
 function scarce(actions) {
-  const { shards, replicas, nodes, jobs, balancer } = actions.status;
+  const { shards, replicas, jobs, balancer } = actions.status;
   const hit = shards.filter((shard) => members(shard, jobs).length < replicas);
   const paused = !!balancer?.paused;
+  const stopped = isRootDown(actions.status) || hit.some((shard) => !shard.leader);
   return hit.length ? [{ key: 'scarce', tone: 'warn', message: `${shardsHave(hit)} fewer than ${replicas} replicas.`,
-    remedy: nodes.length < replicas ? 'Add nodes. The balancer then gives them replicas.'
-      : paused ? 'Resume the balancer, which adds the others.' : 'The balancer adds the others.',
+    remedy: stopped ? 'A shard can get replicas only when it and the root have leaders.'
+      : !hit.every((shard) => hasJob(shard, actions.status) || hasTarget(shard, actions.status))
+        ? 'Add nodes. The balancer then gives them replicas.'
+        : paused ? 'Resume the balancer, which adds the others.' : 'The balancer adds the others.',
     buttons: paused && actions.balancer() }] : [];
 }
 
@@ -147,10 +187,11 @@ function busy(shard, actions) {
 /** A shard without a majority is reported as one without a leader. @param {Actions} actions @returns {Trouble[]} */
 const obstacles = (actions) => (actions.status.balancer?.obstacles ?? [])
   .filter(({ cause }) => cause !== 'no-majority')
-  .map(({ text, cause }) => {
+  .map(({ text, rule, cause }) => {
     const [message, ...remedy] = text.split(/(?<=\.) /);
     return cause === 'paused' ? { key: text, tone: '', message, buttons: actions.balancer() }
-      : { key: text, tone: 'warn', message, remedy: withCommands(remedy.join(' ')) };
+      : { key: text, tone: rule === 'spread' || rule === 'leaders' ? '' : 'warn', message,
+        remedy: withCommands(remedy.join(' ')) };
   });
 
 /** The worst is first. @param {Actions} actions @param {Stalls} stalls @returns {Trouble[]} */
