@@ -114,7 +114,7 @@ public enum ErrorCode {
     LOG_FAILED(503, "log-failed", "The log has failed"),
     /** {@code /readyz}: the store accepts no writes. */
     NOT_READY(503, "not-ready", "The server is not ready"),
-    /** The cluster, or a shard of the request, has no leader at the moment. Or this node does not belong to a cluster yet. */
+    /** The cluster or a shard has no leader at the moment, or this node does not belong to a cluster yet. */
     NO_LEADER(503, "no-leader", "No leader is available"),
     /** Only the leader answers this request, and another node leads. */
     NOT_LEADER(503, "not-leader", "This node is not the leader"),

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  * kind      action                                   subject              detail
  * election  first, again, handover, lost, none       the previous leader  the term
+ *           transfer, transfer-failed                the previous leader  the reason
  * start     first, clean, unclean, stop                                   the version
  * member    add, promote, remove                     the member
  * user      as in the audit log, such as user-add    the changed user
@@ -24,6 +25,10 @@ import org.jspecify.annotations.Nullable;
  * restore   store, keys                                                   the moment that was restored
  * delete    range, flushdb, flushall                 the database
  * shard     enable, split, move, refill, cancel      the (new) shard      the job
+ *           transfer, transfer-failed                the shard            the reason
+ *           outage, outage-end                       the shards           how long it lasted
+ *           recover, balancer                                             the order
+ *           drain, drain-stop, drained                                    the node
  * </pre>
  *
  * A newer server may have other kinds and actions, so show {@code message}.

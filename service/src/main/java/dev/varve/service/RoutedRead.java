@@ -230,8 +230,9 @@ abstract class RoutedRead {
         var call = RemoteCall.send(reads, shard, node, MessageIds.SHARD_READ, question, terms.deadlineNanos())
                 .whenComplete((_, _) -> free.run());
         Executor suspended = request.suspend();
-        var _ = endingInTime(call, shard).whenComplete((answer, failure) ->
-                suspended.execute(() -> Reading.guarded(request, () -> arrived(answer, failure, shard, node))));
+        var _ = endingInTime(call, shard)
+                .whenComplete((answer, failure) ->
+                        suspended.execute(() -> Reading.guarded(request, () -> arrived(answer, failure, shard, node))));
     }
 
     /** Lets a call into a shard without a leader fail before the deadline, also if its node is silent. */

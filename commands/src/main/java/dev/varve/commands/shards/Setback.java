@@ -32,7 +32,9 @@ public record Setback(Next next, StoreException failure) {
         return switch (reply) {
             case ShardReply.Failed failed -> new Setback(Next.FAIL, failed.failure());
             case ShardReply.Unavailable unavailable ->
-                of(Next.PAUSE, "shard " + shard + " is not available: " + unavailable.reason() + " (" + Outage.REMEDY + ")");
+                of(
+                        Next.PAUSE,
+                        "shard " + shard + " is not available: " + unavailable.reason() + " (" + Outage.REMEDY + ")");
             case ShardReply.Moved _ -> of(Next.PAUSE, "shard " + shard + " has been split");
             case ShardReply.Busy _ -> of(Next.REPEAT, "other commands use the keys in shard " + shard);
             default -> of(Next.REPEAT, "a lock in shard " + shard + " was lost, or one of its keys has expired");

@@ -10,13 +10,32 @@ public interface NodeObserver {
 
     NodeObserver NONE = new NodeObserver() {};
 
+    /** What a new leader knows about the leader before it. */
+    enum Predecessor {
+        /** It asked this node to take over. */
+        HANDED_OVER,
+        /** It does not answer. */
+        GONE,
+        /** Its messages stopped, but it may be sound. */
+        UNHEARD
+    }
+
     /**
      * This node has become the leader. Called once for a term.
      *
      * @param previous the last leader that this process knew, perhaps this node; null if it knew none
-     * @param handedOver true if that leader asked this node to take over
      */
-    default void elected(long term, @Nullable String previous, boolean handedOver) {}
+    default void elected(long term, @Nullable String previous, Predecessor fate) {}
+
+    /**
+     * A transfer of leadership that this node has begun has ended.
+     *
+     * @param shard 0 for the root
+     * @param successor the node that was to lead; null if any other one would do
+     * @param reason completes "because"
+     * @param leader the node that leads now, perhaps this one
+     */
+    default void transferred(int shard, @Nullable String successor, String reason, String leader, boolean succeeded) {}
 
     /** A write that this node has decided is committed, and has deleted ranges of keys. */
     default void deleted(Sender sender, List<KeyRange> ranges) {}

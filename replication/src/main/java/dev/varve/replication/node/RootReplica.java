@@ -2,6 +2,7 @@ package dev.varve.replication.node;
 
 import dev.varve.commands.users.Users;
 import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.members.NodeObserver;
 import dev.varve.replication.members.PeerAddressBook;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.replication.users.ClusterUsers;
@@ -79,7 +80,13 @@ final class RootReplica extends ReplicatedStore {
 
     @Override
     void elected(long term, @Nullable String previous) {
-        node().options().profile().observer().elected(term, previous, raft().wasHandedOver(term));
+        NodeObserver.Predecessor fate = NodeObserver.Predecessor.UNHEARD;
+        if (raft().wasHandedOver(term)) {
+            fate = NodeObserver.Predecessor.HANDED_OVER;
+        } else if (previous != null && peers().statuses().isGone(previous)) {
+            fate = NodeObserver.Predecessor.GONE;
+        }
+        node().options().profile().observer().elected(term, previous, fate);
     }
 
     @Override

@@ -21,8 +21,10 @@ import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogEntry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * Applies committed entries. Called by JRaft on one thread.
@@ -239,8 +241,31 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
 
     @Override
     public void onLeaderStop(Status status) {
+        logger.atLevel(isOrderly(status) ? Level.INFO : Level.WARN)
+                .log(
+                        "this node stops leading{}, because {}",
+                        state.shard() == 0 ? "" : " shard " + state.shard(),
+                        whyStopped(status));
         listener.following();
         leader.set(null);
+    }
+
+    private static boolean isOrderly(Status status) {
+        return Set.of(RaftError.ETRANSFERLEADERSHIP, RaftError.ESHUTDOWN, RaftError.ELEADERREMOVED)
+                .contains(status.getRaftError());
+    }
+
+    /** Returns the cause for which a leader has stepped down. */
+    static String whyStopped(Status status) {
+        return switch (status.getRaftError()) {
+            case ETRANSFERLEADERSHIP -> "it transfers leadership";
+            case ESHUTDOWN -> "its replica stops";
+            case ELEADERREMOVED -> "it is no longer a voter";
+            case ERAFTTIMEDOUT -> "a majority of the voters has not answered in time";
+            case EHIGHERTERMREQUEST, EHIGHERTERMRESPONSE, ENEWLEADER -> "another node has begun an election";
+            case EBADNODE -> "its replica has failed";
+            default -> "JRaft says: " + status.getErrorMsg();
+        };
     }
 
     @Override

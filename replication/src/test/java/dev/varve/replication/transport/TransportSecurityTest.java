@@ -71,6 +71,14 @@ class TransportSecurityTest {
     }
 
     @Test
+    void aBrokenConnectionIsDescribedWithoutTheNamesOfJava() {
+        for (String message :
+                List.of("Connection reset", "recvAddress(..) failed with error(-104): Connection reset")) {
+            assertThat(TlsCredentials.words(new IOException(message), null)).isEqualTo("Connection reset");
+        }
+    }
+
+    @Test
     void nodesThatShareASecretTalk() throws Exception {
         assertThat(call(secret(SECRET), secret(SECRET))).isNull();
     }

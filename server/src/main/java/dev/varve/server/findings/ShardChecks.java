@@ -98,8 +98,8 @@ final class ShardChecks {
 
     /** The child of a split has a minute for its first election; see {@link #stoppedChild}. */
     private static List<Finding> leaderless(ShardStatus status) {
-        Stream<Shard> stopped = status.shards().stream()
-                .filter(shard -> shard.leader() == null && !isBeingLinked(status, shard));
+        Stream<Shard> stopped =
+                status.shards().stream().filter(shard -> shard.leader() == null && !isBeingLinked(status, shard));
         Map<List<String>, List<Shard>> byWords = stopped.collect(
                 Collectors.groupingBy(shard -> outage(status, shard), LinkedHashMap::new, Collectors.toList()));
         return byWords.entrySet().stream()
@@ -115,7 +115,9 @@ final class ShardChecks {
 
     private static boolean isBeingLinked(ShardStatus status, Shard shard) {
         ShardJob job = jobOf(status, shard);
-        return job != null && job.shard() != shard.id() && Set.of("write", "link").contains(job.step());
+        return job != null
+                && job.shard() != shard.id()
+                && Set.of("write", "link").contains(job.step());
     }
 
     /** Returns the cause and the remedy for a shard without a leader. */
@@ -145,7 +147,8 @@ final class ShardChecks {
         String cause = " The replicas on " + String.join(", ", lost) + " are lost."
                 + (empty.isEmpty()
                         ? ""
-                        : " " + String.join(", ", empty) + (empty.size() == 1 ? " runs" : " run") + " without the data.");
+                        : " " + String.join(", ", empty) + (empty.size() == 1 ? " runs" : " run")
+                                + " without the data.");
         if (2 * empty.size() >= voters.size()) {
             return List.of(
                     cause,
@@ -201,7 +204,8 @@ final class ShardChecks {
             default -> trouble == null ? ", where it has failed." : ", where it has failed: " + Words.stopped(trouble);
         };
         String first = switch (state) {
-            case "silent" -> "Start " + node + "." + replacement(status, node, shards, "its replicas once it has been silent");
+            case "silent" ->
+                "Start " + node + "." + replacement(status, node, shards, "its replicas once it has been silent");
             case "missing" -> node + " fetches the data again by itself.";
             default ->
                 "Read the log of " + node + ", check its disk with 'dmesg', and restart it."
@@ -228,7 +232,8 @@ final class ShardChecks {
                         || 3 * countSilent(counted) > counted.size()
                         || balancer.obstacles().stream()
                                 .anyMatch(each -> each.rule().equals("replace") && node.equals(each.node()))
-                        || shards.stream().anyMatch(shard -> targets(status, shard).noneMatch(to -> fits(shard, to)))
+                        || shards.stream()
+                                .anyMatch(shard -> targets(status, shard).noneMatch(to -> fits(shard, to)))
                 ? ""
                 : " The balancer replaces " + when + " for "
                         + Words.length(Duration.ofSeconds(balancer.replaceAfterSeconds())) + ".";
@@ -345,7 +350,8 @@ final class ShardChecks {
     /** The child of a split has its keys from the step "link" on. */
     private static boolean hasStoppedChild(ShardStatus status, ShardJob job) {
         return job.step().equals("link")
-                && status.shards().stream().noneMatch(shard -> Objects.equals(job.child(), shard.id()) && shard.leader() != null);
+                && status.shards().stream()
+                        .noneMatch(shard -> Objects.equals(job.child(), shard.id()) && shard.leader() != null);
     }
 
     private static Finding stoppedChild(ShardJob job) {
@@ -401,7 +407,10 @@ final class ShardChecks {
         boolean limit = Set.of(Obstacle.EMPTY_SHARDS, Obstacle.REPLICA_LIMIT).contains(obstacle.cause());
         return new Finding(
                 limit ? "shard-limit" : "shard-balancer",
-                obstacle.cause().equals(Obstacle.PAUSED) || Set.of("spread", "leaders").contains(obstacle.rule()) ? NOTE : WARNING,
+                obstacle.cause().equals(Obstacle.PAUSED)
+                                || Set.of("spread", "leaders").contains(obstacle.rule())
+                        ? NOTE
+                        : WARNING,
                 obstacle.node(),
                 Words.stopped(parts[0]),
                 parts.length > 1 ? Words.stopped(parts[1]) : "See 'varve shards list'.");

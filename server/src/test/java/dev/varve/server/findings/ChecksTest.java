@@ -295,7 +295,9 @@ class ChecksTest {
                 member("c", "follower", false, true, 0, null, "0.3.0"));
         List<Finding> found =
                 ClusterChecks.check(new ClusterStatus("kv", "a", null, 1, 5, "0.3.0", members, List.of()), 0, NOW);
-        assertThat(found).map(Finding::remedy).noneMatch(text -> text.contains("Start") || text.contains("cluster add"));
+        assertThat(found)
+                .map(Finding::remedy)
+                .noneMatch(text -> text.contains("Start") || text.contains("cluster add"));
         assertThat(found.getLast().remedy()).contains("empty disk", "--force-new-cluster");
     }
 

@@ -155,7 +155,9 @@ class ShardChecksTest {
         shards.clear();
         shard("a:behind", "b:missing", "c:fetching");
         job("refill", "fetch", null, "c", Duration.ZERO);
-        assertThat(text()).contains("b, c run without the data", "shards recover").doesNotContain("Start");
+        assertThat(text())
+                .contains("b, c run without the data", "shards recover")
+                .doesNotContain("Start");
     }
 
     @Test
@@ -229,7 +231,12 @@ class ShardChecksTest {
                         new Obstacle("count", Obstacle.PAUSED, null, null, "It is paused"),
                         new Obstacle("drain", Obstacle.NO_TARGET, null, "b", "No node has room. Add one.")));
 
-        assertThat(found()).containsExactly("warning shard-limit a", "note shard-balancer d", "note shard-balancer", "warning shard-balancer b");
+        assertThat(found())
+                .containsExactly(
+                        "warning shard-limit a",
+                        "note shard-balancer d",
+                        "note shard-balancer",
+                        "warning shard-balancer b");
         assertThat(findings().getFirst().message()).isEqualTo("Node a.b has 1.5 GiB.");
         assertThat(findings().getFirst().remedy()).isEqualTo("Add one. Or two.");
     }

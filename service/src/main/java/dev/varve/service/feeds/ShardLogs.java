@@ -192,7 +192,6 @@ public final class ShardLogs {
 
     private static ServiceException noLeader(int shard) {
         return new ServiceException(
-                ServiceException.Kind.NO_LEADER,
-                Outage.of(shard) + ". Try again, or use another node");
+                ServiceException.Kind.NO_LEADER, Outage.of(shard) + ". Try again, or use another node");
     }
 }

@@ -15,6 +15,7 @@ import dev.varve.sharding.balance.Rule;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.jobs.JobListener;
 import dev.varve.storage.KeyRange;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
@@ -23,11 +24,19 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Records the events of this node, and lists those of all nodes that it knows. Nothing blocks. Thread-safe. */
 public final class Events implements NodeObserver, AuditLog.Listener, JobListener {
+
+    /** The actions of elections whose node has become the leader. */
+    private static final Set<String> ELECTED = Set.of("first", "again", "handover", "lost");
+
+    /** An event names at most so many shards. */
+    private static final int SHARDS_MAX = 64;
 
     private final List<EventSeries> series =
             Event.KINDS.stream().map(_ -> new EventSeries()).toList();
@@ -119,13 +128,14 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
     // ---- Recording ----
 
     @Override
-    public void elected(long term, @Nullable String previous, boolean handedOver) {
+    public void elected(long term, @Nullable String previous, Predecessor fate) {
+        boolean handedOver = fate == Predecessor.HANDED_OVER;
         String action;
         String cause;
         String before = previous;
         if (previous == null) {
             before = series("election").events().stream()
-                    .filter(event -> !event.action().equals("none"))
+                    .filter(event -> ELECTED.contains(event.action()))
                     .map(Event::node)
                     .findFirst()
                     .orElse(null);
@@ -133,15 +143,38 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
             cause = " after its start" + (before == null ? "" : ". The last known leader was " + before);
         } else if (previous.equals(node)) {
             action = "again";
-            cause = " again, after it had lost its majority";
+            cause = " again, after it had stepped down. Its log has the cause";
         } else {
             action = handedOver ? "handover" : "lost";
-            cause = ", because " + previous + (handedOver ? " handed over" : " fell silent");
+            cause = ", because "
+                    + switch (fate) {
+                        case HANDED_OVER -> previous + " handed over";
+                        case GONE -> previous + " fell silent";
+                        case UNHEARD ->
+                            "it had not heard from " + previous
+                                    + " in time. The cause can be on either node, or in the network";
+                    };
         }
         draft("election", action)
                 .about(before, "term " + term)
                 .warningIf(previous != null && !handedOver)
                 .record(node + " became the leader" + cause + ".");
+    }
+
+    @Override
+    public void transferred(int shard, @Nullable String successor, String reason, String leader, boolean succeeded) {
+        String what = "leadership" + (shard == 0 ? "" : " of shard " + shard);
+        String outcome = leader.equals(node)
+                ? " No other node took over in time, and " + node + " leads again."
+                : " " + leader + " was elected instead.";
+        draft(shard == 0 ? "election" : "shard", succeeded ? "transfer" : "transfer-failed")
+                .about(shard == 0 ? node : String.valueOf(shard), reason)
+                .warningIf(!succeeded)
+                .record(
+                        succeeded
+                                ? node + " transferred " + what + " to " + leader + ", because " + reason + "."
+                                : node + " tried to transfer " + what + (successor == null ? "" : " to " + successor)
+                                        + ", because " + reason + "." + outcome);
     }
 
     /** Records that this node has known no leader for some seconds. */
@@ -150,7 +183,7 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
                 .at(since)
                 .about(last, null)
                 .warningIf(true)
-                .record((last.equals(node) ? node + " lost its majority" : node + " lost the leader " + last)
+                .record((last.equals(node) ? node + " stopped leading" : node + " lost the leader " + last)
                         + ", and found no new leader. "
                         + (sharded ? "Changes of users, members and shards" : "Its requests")
                         + " fail until a majority of the nodes is back.");
@@ -192,8 +225,63 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
             case "cluster-add-learner" -> member(user, "add", target, " was added as a learner.");
             case "cluster-promote" -> member(user, "promote", target, " became a voter.");
             case "cluster-remove" -> member(user, "remove", target, " was removed from the cluster.");
-            default -> {}
+            default -> ofShards(user, action, target, true);
         }
+    }
+
+    @Override
+    public void unfinished(String user, String action, String target) {
+        ofShards(user, action, target, false);
+    }
+
+    /** Records an administrator's order for shards, unless it is a job. */
+    private void ofShards(String user, String action, String target, boolean isDone) {
+        String message = switch (action) {
+            case "shards-recover" ->
+                (isDone ? "Recovered " : "Began to recover ") + target.replaceFirst("^shard 0 ", "the root ")
+                        + ". Writes that only the lost replicas had are lost.";
+            case "shards-drain" -> "The drain of " + target + " was begun.";
+            case "shards-drain-stop" -> "The drain of " + target + " was stopped.";
+            case "shards-balancer" -> "The settings of the balancer were changed: " + target + ".";
+            default -> null;
+        };
+        if (message != null) {
+            draft("shard", action.substring("shards-".length()))
+                    .by(user)
+                    .about(null, target)
+                    .warningIf(!isDone || action.equals("shards-recover"))
+                    .record(message + (isDone ? "" : " The request ended before its outcome was known."));
+        }
+    }
+
+    @Override
+    public void leaderless(List<Integer> shards, Duration time, String cause) {
+        draft("shard", "outage")
+                .at(now().minusMillis(time.toMillis()))
+                .about(ids(shards), null)
+                .warningIf(true)
+                .record(have(shards) + " no leader that " + node + " can reach, because " + cause + ".");
+    }
+
+    @Override
+    public void led(List<Integer> shards, Duration time) {
+        draft("shard", "outage-end")
+                .about(ids(shards), time.toSeconds() + " s")
+                .record(have(shards) + " a leader again, after " + time.toSeconds() + " s.");
+    }
+
+    private static String have(List<Integer> shards) {
+        return shards.size() == 1 ? "Shard " + ids(shards) + " has" : "Shards " + ids(shards) + " have";
+    }
+
+    private static String ids(List<Integer> shards) {
+        return shards.stream().sorted().limit(SHARDS_MAX).map(String::valueOf).collect(Collectors.joining(", "))
+                + (shards.size() > SHARDS_MAX ? " and " + (shards.size() - SHARDS_MAX) + " more" : "");
+    }
+
+    @Override
+    public void drained(String name) {
+        draft("shard", "drained").about(null, name).record(name + " is drained: it has no replica and no vote.");
     }
 
     /** The event names no key, so that every reader may see it. */

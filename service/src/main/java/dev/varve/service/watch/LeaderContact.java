@@ -71,7 +71,10 @@ final class LeaderContact {
             if (isOlder(openedNanos, nowNanos, SILENCE_NANOS_MAX)
                     && isOlder(confirmedNanos.get(), nowNanos, SILENCE_NANOS_MAX)) {
                 throw new ServiceException(
-                        ServiceException.Kind.NO_LEADER, shard == Descriptor.ROOT ? "no leader confirms that this node has the newest writes" : Outage.of(shard));
+                        ServiceException.Kind.NO_LEADER,
+                        shard == Descriptor.ROOT
+                                ? "no leader confirms that this node has the newest writes"
+                                : Outage.of(shard));
             }
         }
     }

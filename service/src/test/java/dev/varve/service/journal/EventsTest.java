@@ -6,8 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.commands.Sender;
 import dev.varve.protocol.Event;
 import dev.varve.redis.Database;
+import dev.varve.replication.members.NodeObserver.Predecessor;
+import dev.varve.service.AuditLog;
+import dev.varve.service.ServiceException;
+import dev.varve.service.ServiceException.Kind;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.storage.KeyRange;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -43,7 +48,7 @@ class EventsTest {
 
     @Test
     void aFloodPushesOutOnlyEventsOfItsOwnUserAndActionOnAllNodes() {
-        a.elected(2, "b", false);
+        a.elected(2, "b", Predecessor.GONE);
         delete(a, "modest", "once");
         a.deleted(new Sender("greedy", 0, 0), List.of(KeyRange.all()));
         for (int i = 0; i < 2 * EventSeries.EVENTS_MAX; i++) {
@@ -91,14 +96,77 @@ class EventsTest {
 
     @Test
     void anElectionTellsWhatBecameOfTheLeaderBefore() {
-        a.elected(2, "b", true);
+        a.elected(2, "b", Predecessor.HANDED_OVER);
         now = now.plusSeconds(1);
-        a.elected(4, "b", false);
+        a.elected(4, "b", Predecessor.GONE);
         now = now.plusSeconds(1);
-        a.elected(5, "a", false);
+        a.elected(5, "a", Predecessor.UNHEARD);
         assertThat(series(a, "election").events().reversed())
                 .extracting(event -> event.action() + " " + event.warning())
                 .containsExactly("handover false", "lost true", "again true");
         assertThat(series(a, "election").events().get(1).message()).endsWith("because b fell silent.");
+
+        now = now.plusSeconds(1);
+        a.elected(7, "b", Predecessor.UNHEARD);
+        assertThat(series(a, "election").events().getFirst().message())
+                .contains("it had not heard from b in time", "either node")
+                .doesNotContain("fell silent");
+    }
+
+    private List<String> told(String kind) {
+        return series(a, kind).events().stream()
+                .map(event -> event.action() + (event.warning() ? "! " : " ") + event.message())
+                .toList();
+    }
+
+    @Test
+    void aTransferHasItsReasonAndItsOutcome() {
+        a.transferred(0, "b", "the disk is slow", "b", true);
+        a.transferred(2, "b", "the balancer asked for it", "a", false);
+        a.transferred(3, "b", "why", "c", false);
+
+        assertThat(told("election"))
+                .containsExactly("transfer a transferred leadership to b, because the disk is slow.");
+        assertThat(told("shard"))
+                .containsExactlyInAnyOrder(
+                        "transfer-failed! a tried to transfer leadership of shard 2 to b, because the balancer asked for"
+                                + " it. No other node took over in time, and a leads again.",
+                        "transfer-failed! a tried to transfer leadership of shard 3 to b, because why. c was elected"
+                                + " instead.");
+    }
+
+    @Test
+    void recoveriesDrainsAndSettingsOfTheBalancerAreEvents() {
+        AuditLog audit = new AuditLog(() -> "a", () -> now, a);
+        audit.done("ann", null, "shards-recover-check", "shard 1 from c", null);
+        audit.done("ann", null, "shards-recover", "shard 1 from c", null);
+        audit.done("ann", null, "shards-recover", "shard 0 from c", new ServiceException(Kind.OUTCOME_UNKNOWN, ""));
+        audit.done("ann", null, "shards-drain", "x", new ServiceException(Kind.INVALID_ARGUMENT, ""));
+        audit.done("ann", null, "shards-drain", "d", null);
+        a.drained("d");
+        audit.done("ann", null, "shards-drain-stop", "d", null);
+        audit.done("ann", null, "shards-balancer", "pause", null);
+
+        assertThat(told("shard"))
+                .containsExactlyInAnyOrder(
+                        "recover! Recovered shard 1 from c. Writes that only the lost replicas had are lost.",
+                        "recover! Began to recover the root from c. Writes that only the lost replicas had are lost."
+                                + " The request ended before its outcome was known.",
+                        "drain The drain of d was begun.",
+                        "drained d is drained: it has no replica and no vote.",
+                        "drain-stop The drain of d was stopped.",
+                        "balancer The settings of the balancer were changed: pause.");
+    }
+
+    @Test
+    void anOutageHasTheTimeOfItsStart() {
+        a.leaderless(List.of(2, 1), Duration.ofSeconds(3), "b and c do not answer");
+        a.led(List.of(2), Duration.ofSeconds(40));
+
+        assertThat(told("shard"))
+                .containsExactly(
+                        "outage-end Shard 2 has a leader again, after 40 s.",
+                        "outage! Shards 1, 2 have no leader that a can reach, because b and c do not answer.");
+        assertThat(series(a, "shard").events().getLast().time()).isEqualTo(now.minusSeconds(3));
     }
 }

@@ -117,8 +117,8 @@ public record ClusterPicture(
     }
 
     /**
-     * Returns the shards that have almost no data. The size limit alone is no measure for that: the shards may have been
-     * split under a lower one, which a restore forgets.
+     * Returns the shards that have almost no data. The size limit alone is no measure for that: the shards may have
+     * been split under a lower one, which a restore forgets.
      */
     public List<Shard> emptyShards() {
         long largestBytes = shards.stream().mapToLong(Shard::ownBytes).max().orElse(0);

@@ -29,6 +29,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -83,6 +84,8 @@ final class ShardJobs {
 
     // The following fields belong to the thread.
     private final Map<Integer, Work> work = new HashMap<>();
+    private final Lookout lookout;
+    private long lookedNanos;
     private long term;
     private long pauseNanos;
 
@@ -146,6 +149,8 @@ final class ShardJobs {
         this.ticker = ticker;
         this.rights = rights;
         this.listener = listener;
+        this.lookout = new Lookout(host.node(), listener);
+        this.lookedNanos = ticker.nanos();
     }
 
     /** Starts the thread, unless it runs or has been stopped. */
@@ -237,6 +242,11 @@ final class ShardJobs {
         }
         if (term == 0) {
             requests.forEach(asked -> asked.answer.completeExceptionally(notLeading()));
+            if (root.leader() == null || lookout.awaitsEnd()) {
+                look(() -> survey.take().join());
+            } else {
+                lookout.rest();
+            }
         } else if (keeper.isUnreadable()) {
             throw new StoreException(
                     Kind.IO,
@@ -249,6 +259,7 @@ final class ShardJobs {
                 decide(requests.element(), picture);
                 requests.remove();
             }
+            look(() -> picture);
             continueRecoveries(picture);
             balance(picture, !changing.isEmpty());
             keeper.catalogue().runningJobs().forEach(job -> advance(job.shard(), picture));
@@ -256,6 +267,19 @@ final class ShardJobs {
                 if (keeper.catalogue().jobOf(shard) == null) {
                     advance(shard, picture);
                 }
+            }
+        }
+    }
+
+    /** Looks for outages, at most once a second. No fault in that may hold up the jobs. */
+    private void look(Supplier<Picture> picture) {
+        if (keeper.catalogue().isEnabled() && ticker.nanos() - lookedNanos >= PAUSE_NANOS_IDLE) {
+            lookedNanos = ticker.nanos();
+            try {
+                Picture taken = picture.get();
+                lookout.look(keeper.catalogue(), taken, ticker.nanos());
+            } catch (RuntimeException e) {
+                logger.debug("cannot look for outages of shards", NodeCalls.reason(e));
             }
         }
     }

@@ -136,7 +136,8 @@ final class Scene {
                     roomBytes,
                     reported,
                     Map.of(1L, "w"),
-                    new NodeReport.Machine(zones.getOrDefault(node, ""), diskBytes == 0 ? 2 * roomBytes : diskBytes, roomBytes),
+                    new NodeReport.Machine(
+                            zones.getOrDefault(node, ""), diskBytes == 0 ? 2 * roomBytes : diskBytes, roomBytes),
                     ownBytes,
                     BalancerReport.NONE);
             if (!silent.contains(node)) {
