@@ -165,7 +165,8 @@ public final class ShardRouter {
         private void route(int shard) {
             MovedCommand sent = moved;
             if (ticker.nanos() - command.deadlineNanos(sent == null ? deadlineNanos : sent.deadlineNanos()) > 0) {
-                StoreException late = CommandRouter.late(); // Its client may have sent it again by now.
+                // Its client may have sent it again by now.
+                StoreException late = ShardRoute.explain(shard, leaders, CommandRouter.late());
                 accept(sent == null ? new Outcome.Failed(late) : sent.giveUp(late));
             } else if (sent == null) {
                 lane(shard).router.submit(command, deadlineNanos, this);
