@@ -6,8 +6,11 @@ import dev.varve.commands.Write;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.sharding.Shards;
+import dev.varve.sharding.catalogue.ShardMap;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 
 /**
  * Finds the shards of commands, so that a protocol can keep their order. A split may change any answer at once.
@@ -45,11 +48,34 @@ public final class Homes {
 
     /** Returns the shard that has all keys which some operations name, or {@link #SPANNING}. */
     public int shardOf(List<Operation> operations) {
-        Write write = new Write();
-        operations.forEach(write::add);
-        Command command = write.command(Sender.SYSTEM);
+        Command command = commandOf(operations);
         Descriptor home = shards.map().shardWith(command.homeKey()).descriptor();
         return command.liesIn(home) ? home.id() : SPANNING;
+    }
+
+    /** Returns the shards with the keys and ranges that some operations name. Without shards that is the root. */
+    public Set<Integer> shardsOf(List<Operation> operations) {
+        ShardMap map = shards.map();
+        if (!map.isSharded()) {
+            return Set.of(Descriptor.ROOT);
+        }
+        Command command = commandOf(operations);
+        Set<Integer> all = new HashSet<>();
+        all.add(map.shardWith(command.homeKey()).id());
+        command.keys().forEach(key -> all.add(map.shardWith(key).id()));
+        command.ranges().forEach(range -> map.shardsIn(range).forEach(shard -> all.add(shard.id())));
+        return all;
+    }
+
+    private static Command commandOf(List<Operation> operations) {
+        Write write = new Write();
+        operations.forEach(write::add);
+        return write.command(Sender.SYSTEM);
+    }
+
+    /** Returns whether this node knows no leader of a shard. It then begins to search for one. */
+    public boolean lacksLeader(int shard) {
+        return isSharded() && shards.router().leader(shard) == null;
     }
 
     /** Returns whether a write spans shards, or may do so after a split. Other writes can then overtake it. */

@@ -75,11 +75,14 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
 
     /** Called some times a second. */
     void tick(long now) {
-        if (now - deadlineNanos > 0 && !awaitsOutcome()) {
-            fail(
-                    awaitsMemory
-                            ? Refusals.overloaded("No memory became free for the request before its deadline.")
-                            : ifLate());
+        if (now - deadlineNanos <= 0 || awaitsOutcome()) {
+            return;
+        } else if (awaitsMemory) {
+            fail(Refusals.overloaded("No memory became free for the request before its deadline."));
+        } else if (connection.server().keys().homes().isSharded()) {
+            refuse(ifLate()); // Only one of its shards may be late.
+        } else {
+            fail(ifLate());
         }
     }
 
@@ -155,7 +158,7 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
             PipedCommand command = commands.get(i);
             begin = command.succeed(results, begin);
         }
-        connection.plans().answered(true);
+        connection.plans().answered(commands, true);
     }
 
     /** Handles a failure of the whole pipeline. If nothing was written, it may concern only one of the commands. */
@@ -186,7 +189,7 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
         for (PipedCommand command : commands) {
             command.end(unknown && command.onlyReads ? LOST_READ : problem);
         }
-        connection.plans().answered(!unknown && !problem.code().retryLater());
+        connection.plans().answered(commands, !unknown && !problem.code().retryLater());
     }
 
     /** Ends the pipeline without a reply. */

@@ -16,8 +16,11 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -61,8 +64,14 @@ final class PlanRunner {
     /** When the store last did its work for this connection. Commands that waited until then have their full time. */
     private long progressNanos;
 
-    /** Whether the last pipeline was refused, so that the time of the next one may have passed. */
-    private boolean failing;
+    /** From when the time of the last pipeline has counted. */
+    private long countedNanos;
+
+    /**
+     * The shards whose last pipeline has failed, each with the {@link #countedNanos} of that pipeline. Their commands
+     * get no new time, so a long pipeline waits only once for a lost shard. Without shards the root stands for all.
+     */
+    private Map<Integer, Long> failing = Map.of();
 
     private boolean proceeding;
 
@@ -127,7 +136,7 @@ final class PlanRunner {
                 };
         command.alone = true;
         waiting.add(command);
-        progressNanos = connection.loop().now();
+        renewTime();
         proceed();
     }
 
@@ -170,8 +179,13 @@ final class PlanRunner {
         if (connection.hasRoomForAnswers()) {
             return true;
         }
-        progressNanos = connection.loop().now();
+        renewTime();
         return false;
+    }
+
+    private void renewTime() {
+        progressNanos = connection.loop().now();
+        failing = Map.of();
     }
 
     private void startNext() {
@@ -182,18 +196,41 @@ final class PlanRunner {
             PipedCommand command = commands.get(i);
             onlyReads &= command.onlyReads;
         }
+        Long failedNanos = failedNanos(commands);
         long start = first.request().startNanos();
-        boolean waited = progressNanos - start > 0;
-        long deadline = (waited ? progressNanos : start) + (onlyReads ? connection.requestNanos() : writeNanos());
+        long progress = failedNanos == null ? progressNanos : failedNanos;
+        countedNanos = progress - start > 0 ? progress : start;
+        long deadline = countedNanos + (onlyReads ? connection.requestNanos() : writeNanos());
         Pipeline next = onlyReads
                 ? new ReadPipeline(connection, commands, deadline)
                 : new WritePipeline(connection, commands, deadline);
         running = next;
-        if (failing && connection.loop().now() - next.deadlineNanos > 0) {
+        if (failedNanos != null && connection.loop().now() - next.deadlineNanos > 0) {
             next.refuse(Refusals.deadlineExceeded());
         } else {
             next.start();
         }
+    }
+
+    /** Returns the time of a failing shard that some commands need, or null if they need none. */
+    private @Nullable Long failedNanos(List<PipedCommand> commands) {
+        return failing.isEmpty()
+                ? null
+                : shardsOf(commands).stream()
+                        .map(failing::get)
+                        .filter(Objects::nonNull)
+                        .findAny()
+                        .orElse(null);
+    }
+
+    private Set<Integer> shardsOf(List<PipedCommand> commands) {
+        return homes().shardsOf(commands.stream()
+                .flatMap(command -> command.direct.operations().stream())
+                .toList());
+    }
+
+    private Homes homes() {
+        return connection.server().keys().homes();
     }
 
     /** Takes the commands that can go with the first one, without raising the level of the cluster for that. */
@@ -227,26 +264,44 @@ final class PlanRunner {
             commands.add(next);
         }
         if (keys.homes().isSharded()) {
-            for (int length = firstPart(commands, keys.homes()); commands.size() > length; ) {
+            for (int length = firstPart(commands); commands.size() > length; ) {
                 waiting.addFirst(commands.removeLast());
             }
         }
         return commands;
     }
 
-    /** Returns how many commands go first: the neighbours of one shard, or all if they have too many such parts. */
-    private static int firstPart(List<PipedCommand> commands, Homes homes) {
-        int length = commands.size();
+    /**
+     * Returns how many commands go first: the neighbours of one shard, or more if there are too many such parts. A
+     * shard that may be lost never shares a pipeline with another one, since all its commands would fail.
+     */
+    private int firstPart(List<PipedCommand> commands) {
+        int firstLength = commands.size();
         int parts = 0;
         int before = Homes.SPANNING;
-        for (int i = 0; i < commands.size() && parts <= PARTS_MAX; i++) {
-            int shard = homes.shardOf(commands.get(i).direct.operations());
-            if (i == 0 || shard != before) {
-                length = ++parts == 2 ? i : length;
+        int length = 0;
+        boolean isSound = true;
+        for (; length < commands.size(); length++) {
+            List<Operation> operations = commands.get(length).direct.operations();
+            int shard = homes().shardOf(operations);
+            boolean begins = length == 0 || shard != before;
+            if (begins || shard == Homes.SPANNING) {
+                boolean hasLeaders = shard == Homes.SPANNING
+                        ? homes().shardsOf(operations).stream().allMatch(this::isSound)
+                        : isSound(shard);
+                if (length > 0 && !(isSound && hasLeaders)) {
+                    break;
+                }
+                isSound = hasLeaders;
             }
+            firstLength = begins && ++parts == 2 ? length : firstLength;
             before = shard;
         }
-        return parts > PARTS_MAX ? commands.size() : length;
+        return parts > PARTS_MAX ? length : Math.min(firstLength, length);
+    }
+
+    private boolean isSound(int shard) {
+        return !failing.containsKey(shard) && !homes().lacksLeader(shard);
     }
 
     private static int levelOf(Plan plan) {
@@ -265,6 +320,7 @@ final class PlanRunner {
             progressNanos = nanos;
             connection.advanced(nanos);
         }
+        countedNanos = nanos - countedNanos > 0 ? nanos : countedNanos;
     }
 
     /** The pipeline has changed something. */
@@ -284,12 +340,21 @@ final class PlanRunner {
     /**
      * Its commands have their replies.
      *
-     * @param served false if the store did not answer in time. The commands that wait then get no further time
+     * @param served false if the store did not answer in time. The commands that wait for the same shard then get no
+     *     further time
      */
-    void answered(boolean served) {
-        failing = !served;
-        if (served && !waiting.isEmpty()) {
+    void answered(List<PipedCommand> commands, boolean served) {
+        if (waiting.isEmpty()) {
+            failing = Map.of();
+        } else if (served) {
+            if (!failing.isEmpty()) {
+                failing.keySet().removeAll(shardsOf(commands));
+            }
             progressNanos = connection.loop().now();
+        } else {
+            Set<Integer> shards = shardsOf(commands);
+            List<Integer> lost = shards.stream().filter(homes()::lacksLeader).toList();
+            blame(lost.isEmpty() ? shards : lost);
         }
         connection.sendAnswers();
         proceed();
@@ -298,8 +363,20 @@ final class PlanRunner {
     /** Its commands are to be submitted again. */
     void putBack(List<PipedCommand> commands) {
         commands.reversed().forEach(waiting::addFirst);
-        failing = true;
+        Set<Integer> shards = shardsOf(commands);
+        blame(shards.stream()
+                .filter(shard -> shards.size() == 1 || homes().lacksLeader(shard))
+                .toList());
         proceed();
+    }
+
+    /** Notes the shards for which the last pipeline has failed. The commands of other shards get their full time. */
+    private void blame(Collection<Integer> shards) {
+        failing = new HashMap<>(failing);
+        shards.forEach(shard -> failing.put(shard, countedNanos));
+        if (homes().isSharded()) {
+            progressNanos = connection.loop().now();
+        }
     }
 
     /** Lets it pass the queue for memory, if this connection holds memory that only its own progress frees. */
