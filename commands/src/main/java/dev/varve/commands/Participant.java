@@ -186,9 +186,14 @@ final class Participant {
 
     /** Takes the memory for the keys that a lock has by now. Returns false if there is none. */
     private boolean holdKeys(HeldLock lock) {
-        if (lock.keyBytes > lock.chargedBytes
-                && keyMemory.tryTake(lock.holder.tenant(), lock.keyBytes - lock.chargedBytes)) {
-            lock.chargedBytes = lock.keyBytes;
+        Tenant tenant = lock.holder.tenant();
+        long more = lock.keyBytes - lock.chargedBytes;
+        if (more > 0 && keyMemory.tryTake(tenant, more)) {
+            if (steps.memory().node().heap.mayKeep(keyMemory.held(tenant))) {
+                lock.chargedBytes = lock.keyBytes;
+            } else {
+                keyMemory.release(tenant, more);
+            }
         }
         return lock.chargedBytes == lock.keyBytes;
     }

@@ -2,6 +2,7 @@ package dev.varve.commands;
 
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Operation;
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.Objects;
@@ -35,6 +36,9 @@ abstract class RunMemory extends RunBudget {
 
     /** Whether the run has passed a limit of a request, so that the memory of the server is its limit. */
     private boolean large;
+
+    /** A large run asks the {@link HeapBudget} again when it has grown beyond this size. */
+    private long checkedBytes;
 
     /** Whether it may do so; null until that matters. */
     private @Nullable Boolean mayGrow;
@@ -128,6 +132,11 @@ abstract class RunMemory extends RunBudget {
             throw tooLarge(memory.runBytesMax());
         } else if (!(large ? memory.tryHoldAll(share, all) : memory.tryHold(share, all))) {
             throw stop(Wait.MEMORY);
+        } else if (large && all > checkedBytes) {
+            if (!memory.node().heap.mayKeep(all)) {
+                throw abort(HeapBudget.full());
+            }
+            checkedBytes = all + all / 16;
         }
     }
 

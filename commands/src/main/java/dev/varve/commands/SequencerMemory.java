@@ -3,6 +3,7 @@ package dev.varve.commands;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.ThreadShare;
 import java.util.List;
 import java.util.Queue;
@@ -36,6 +37,7 @@ public final class SequencerMemory {
     private static final int LARGE_RUNS = 2;
 
     final SequencerLimits limits;
+    final HeapBudget heap;
     final ThreadShare largeRuns = new ThreadShare(LARGE_RUNS);
     final FairBudget commands;
     final FairBudget bytes;
@@ -100,6 +102,9 @@ public final class SequencerMemory {
         this.lockMemory = LockMemory.ofHeap(state.heapBytes());
         this.homeKeys = keyBudget(lockMemory.bytesMax());
         this.lockedKeys = keyBudget(lockMemory.bytesMax());
+        this.heap = state.heap();
+        List<FairBudget> all = List.of(bytes, values, large, homeKeys, lockedKeys);
+        all.forEach(budget -> heap.count(budget, budget::used));
     }
 
     /** The largest command fits beside some small ones. */

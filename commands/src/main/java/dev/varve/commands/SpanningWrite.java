@@ -7,6 +7,7 @@ import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.shards.LockSet;
 import dev.varve.commands.shards.Setback;
 import dev.varve.commands.shards.ShardRequest;
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import java.util.List;
@@ -214,7 +215,12 @@ final class SpanningWrite implements Role {
             steps.refuse(pending, limit.tooLarge());
             return false;
         } else if (keyMemory.tryHold(bytes)) {
-            return true;
+            SequencerMemory node = steps.memory().node();
+            boolean mayKeep = node.heap.mayKeep(node.homeKeys.held(pending.tenant()));
+            if (!mayKeep) {
+                steps.refuse(pending, HeapBudget.full());
+            }
+            return mayKeep;
         }
         leaveHome();
         pending.waitsFor(WaitObserver.Wait.MEMORY);

@@ -5,6 +5,7 @@ import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.quotas.QuotaMeters;
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.users.Right;
 import dev.varve.storage.EarlyKeys;
 import dev.varve.storage.Entry;
@@ -73,6 +74,11 @@ public interface StateReader {
     /** Returns the revision of the last write. */
     long revision();
 
+    /** Returns a revision that a shard has settled: all its later writes have higher commit revisions. */
+    default long settledRevision() {
+        return 0;
+    }
+
     /** Returns the cluster time in microseconds since 1970, with which deadlines are compared. */
     long clusterMicros();
 
@@ -102,6 +108,11 @@ public interface StateReader {
     /** Returns whether the disk is full, so that only writes which free space are taken. */
     default boolean lacksSpace() {
         return false;
+    }
+
+    /** Returns the limit for all budgets of the node together. */
+    default HeapBudget heap() {
+        return new HeapBudget(Long.MAX_VALUE);
     }
 
     /** Returns the memory budget of the store, of which the commands in flight may take a part. */

@@ -6,6 +6,7 @@ import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.quotas.NodeQuotas;
 import dev.varve.commands.quotas.QuotaMeters;
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.users.ReadableRanges;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
@@ -47,6 +48,7 @@ public final class StoredState implements StateReader {
     private final OverdueKeys overdue;
     private final StoredCounts counts;
     private final NodeQuotas quotas;
+    private final HeapBudget heap;
 
     /** @param users the users of the store */
     public StoredState(Store store, Users users, OverdueKeys overdue) {
@@ -76,6 +78,7 @@ public final class StoredState implements StateReader {
         this.overdue = overdue;
         this.counts = new StoredCounts(store);
         this.quotas = NodeQuotas.of(state);
+        this.heap = HeapBudget.of(store);
     }
 
     @Override
@@ -143,6 +146,11 @@ public final class StoredState implements StateReader {
     }
 
     @Override
+    public long settledRevision() {
+        return state.settledRevision();
+    }
+
+    @Override
     public long clusterMicros() {
         return state.log().clock().micros();
     }
@@ -155,6 +163,11 @@ public final class StoredState implements StateReader {
     @Override
     public long timeMicros() {
         return state.log().clock().steadyMicros();
+    }
+
+    @Override
+    public HeapBudget heap() {
+        return heap;
     }
 
     @Override

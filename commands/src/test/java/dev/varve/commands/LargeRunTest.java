@@ -7,6 +7,7 @@ import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Result;
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.commands.users.Users;
 import dev.varve.storage.Durability;
@@ -146,6 +147,22 @@ final class LargeRunTest implements Proposer {
 
     private CompletableFuture<Outcome> script(Consumer<KeyView> action) {
         return submit(Commands.transact(new Script(action, List.of(QUEUE), false)));
+    }
+
+    @Test
+    void aLargeScriptIsRefusedWhileOtherBudgetsFillTheHeap() {
+        HeapBudget heap = HeapBudget.of(store);
+        heap.count(this, () -> 3L * RUN_BYTES);
+
+        assertThat(script(view -> deleteJobs(view, 0, 1)).join()).isInstanceOf(Outcome.Committed.class);
+        assertThat(script(view -> deleteJobs(view, 1, KEYS)).join())
+                .isInstanceOfSatisfying(
+                        Outcome.Failed.class,
+                        failed -> assertThat(failed.failure()).hasMessageContaining("than the node has free"));
+        assertThat(store.get(job(1))).isNotNull();
+
+        heap.forget(this);
+        assertThat(script(view -> deleteJobs(view, 1, KEYS)).join()).isInstanceOf(Outcome.Committed.class);
     }
 
     private CompletableFuture<Outcome> put(byte[]... keys) {

@@ -8,6 +8,7 @@ import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.WrongShard;
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
@@ -108,6 +109,8 @@ final class SimulatedShards {
 
     /** The heap of the nodes. A sequencer derives its budgets from it when its shard is split off. */
     long heapBytes = Long.MAX_VALUE;
+
+    HeapBudget heap = new HeapBudget(Long.MAX_VALUE);
 
     /** Whether messages are lost, repeated and very late. */
     boolean faulty;

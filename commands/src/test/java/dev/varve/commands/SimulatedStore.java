@@ -10,6 +10,7 @@ import dev.varve.commands.shards.PreparedKeys;
 import dev.varve.commands.shards.PreparedRow;
 import dev.varve.commands.shards.RecentWrites;
 import dev.varve.commands.shards.Slice;
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.users.Right;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
@@ -180,6 +181,11 @@ final class SimulatedStore implements StateReader, StoredKeys {
     @Override
     public StoredKeys keys() {
         return this;
+    }
+
+    @Override
+    public HeapBudget heap() {
+        return cluster.heap;
     }
 
     @Override

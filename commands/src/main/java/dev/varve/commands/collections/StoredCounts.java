@@ -3,6 +3,7 @@ package dev.varve.commands.collections;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.collections.BucketHistory.Change;
 import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
@@ -127,7 +128,9 @@ public final class StoredCounts {
     public StoredCounts(Store store) {
         this(store, store.state().resources().shared(Memory.class, () -> {
             long heapBytes = store.state().environment().heapBytes();
-            return new Memory(Math.min(CAPACITY_BYTES_MAX, heapBytes / HEAP_DIVISOR));
+            Memory shared = new Memory(Math.min(CAPACITY_BYTES_MAX, heapBytes / HEAP_DIVISOR));
+            HeapBudget.of(store).count(shared, shared.budget::used);
+            return shared;
         }));
     }
 

@@ -39,6 +39,9 @@ public final class PreparedKeys {
 
     private static final int KEY_OBJECT_BYTES = 64;
 
+    /** A key of a row that is not finished has an array, and nodes in a list and in a skip list. */
+    private static final int OPEN_KEY_BYTES = 96;
+
     /** Each reader looks at every range, so few of them are kept. */
     private static final int RANGE_BYTES = 8 << 10;
 
@@ -68,6 +71,17 @@ public final class PreparedKeys {
                             .mapToLong(key -> KEY_OBJECT_BYTES + key.length)
                             .sum();
         }
+    }
+
+    private static long memoryOf(Row row) {
+        long bytes = 0;
+        for (byte[] key : row.locks.keys()) {
+            bytes += OPEN_KEY_BYTES + key.length;
+        }
+        for (KeyRange range : row.locks.ranges()) {
+            bytes += OPEN_KEY_BYTES + Descriptor.start(range).length + (range.end() == null ? 0 : range.end().length);
+        }
+        return bytes;
     }
 
     private static final class Waiter {
@@ -111,6 +125,9 @@ public final class PreparedKeys {
 
     @GuardedBy("this")
     private final Set<Waiter> waiters = new LinkedHashSet<>();
+
+    /** The memory of the open rows. Written under the lock. */
+    private volatile long openBytes;
 
     public PreparedKeys(LongSupplier ticker) {
         this.ticker = ticker;
@@ -179,6 +196,11 @@ public final class PreparedKeys {
         waiters.remove(waiter);
     }
 
+    /** Returns the memory of the keys in prepared rows. Takes no lock. */
+    long sizeBytes() {
+        return openBytes;
+    }
+
     /** Returns the number of prepared rows. */
     public synchronized int count() {
         return open.size();
@@ -202,11 +224,18 @@ public final class PreparedKeys {
                 new PreparedRow(locks.attempt(), locks.keys(), locks.ranges(), Slice.EMPTY), ticker.getAsLong());
         if (open.putIfAbsent(locks.attempt(), row) == null) { // An entry may be applied again.
             clearSince = OPEN;
+            count(memoryOf(row));
             locks.keys().forEach(key -> byKey.put(key, row));
             if (!locks.ranges().isEmpty()) {
                 withRanges.add(row);
             }
         }
+    }
+
+    @GuardedBy("this")
+    private void count(long bytes) {
+        long before = openBytes;
+        openBytes = before + bytes;
     }
 
     /** Looks at a frame that is about to be applied. */
@@ -262,6 +291,7 @@ public final class PreparedKeys {
         for (Row row : finishing) {
             if (open.remove(row.locks.attempt(), row)) {
                 row.finished = revision;
+                count(-memoryOf(row));
                 finished.add(row);
                 finishedBytes += row.sizeBytes();
             }

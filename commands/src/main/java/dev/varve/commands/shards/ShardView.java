@@ -1,5 +1,6 @@
 package dev.varve.commands.shards;
 
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
@@ -31,6 +32,7 @@ public final class ShardView {
     private final StateMachine state;
     private final byte[] descriptorKey;
     private final PreparedKeys prepared;
+    private final HeapBudget heap;
     private final @Nullable RecentWrites recentWrites;
     private volatile Descriptor descriptor = Descriptor.UNSHARDED;
     private volatile @Nullable StoreException trouble;
@@ -42,6 +44,8 @@ public final class ShardView {
     public ShardView(Store store) {
         this.state = store.state();
         this.prepared = new PreparedKeys(state.environment().ticker()::nanos);
+        this.heap = HeapBudget.of(store);
+        heap.count(prepared, prepared::sizeBytes);
         this.descriptorKey = Descriptor.key(state.shard());
         this.recentWrites = state.shard() == Descriptor.ROOT
                 ? null
@@ -95,6 +99,11 @@ public final class ShardView {
     /** Returns why this replica cannot read its rows, or null. It tries again when it applies entries. */
     public @Nullable StoreException trouble() {
         return trouble;
+    }
+
+    /** Stops counting the prepared keys in the node's memory, since the replica has ended. */
+    public void close() {
+        heap.forget(prepared);
     }
 
     private void load() {

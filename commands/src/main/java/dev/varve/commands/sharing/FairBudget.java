@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.NavigableSet;
 import java.util.SequencedSet;
 import java.util.TreeSet;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -104,6 +105,11 @@ public final class FairBudget {
     /** Written under the lock. */
     private volatile int waiting;
 
+    /** The sum of both parts. Written under the lock. */
+    private volatile long used;
+
+    private volatile LongPredicate hasRoom = _ -> true;
+
     /**
      * Creates a budget of which nothing is used.
      *
@@ -121,8 +127,27 @@ public final class FairBudget {
     }
 
     /** What all tenants hold together. */
-    public synchronized long used() {
-        return usedOfCapacity + usedOfReserve;
+    public long used() {
+        return used;
+    }
+
+    /**
+     * Makes the upper half of the capacity depend on a limit outside this budget. That limit does not concern the
+     * reserve, overdrafts, or a request that finds the budget unused. Its owner must {@link #retry} now and then.
+     *
+     * @param room is called under the lock, and returns whether an amount may be taken
+     */
+    public void limitBy(LongPredicate room) {
+        hasRoom = room;
+    }
+
+    /** Serves the requests that have waited only for the {@linkplain #limitBy outer limit}, if that has room now. */
+    public void retry() {
+        List<Waiter> served;
+        synchronized (this) {
+            served = queue.isEmpty() ? List.of() : serve(queue.first());
+        }
+        tell(served);
     }
 
     /** What a tenant holds. */
@@ -150,7 +175,7 @@ public final class FairBudget {
     /** Takes an amount if that needs no wait. Returns whether it did. */
     public synchronized boolean tryTake(Tenant tenant, long amount) {
         Account account = account(tenant);
-        return (waiting == 0 && takeOfCapacity(account, amount, capacity))
+        return (waiting == 0 && takeInTurn(account, amount))
                 || (account.waiters.isEmpty() && takeOfReserve(account, amount));
     }
 
@@ -257,6 +282,12 @@ public final class FairBudget {
     }
 
     @GuardedBy("this")
+    private boolean takeInTurn(Account account, long amount) {
+        return (amount <= capacity / 2 - usedOfCapacity || usedOfCapacity == 0 || hasRoom.test(amount))
+                && takeOfCapacity(account, amount, capacity);
+    }
+
+    @GuardedBy("this")
     private boolean takeOfCapacity(Account account, long amount, long bound) {
         boolean fits = amount <= bound - usedOfCapacity;
         if (fits) {
@@ -284,6 +315,7 @@ public final class FairBudget {
         } else {
             usedOfCapacity += amount;
         }
+        used = usedOfCapacity + usedOfReserve;
         if (queued) {
             queue.add(account);
         }
@@ -296,7 +328,7 @@ public final class FairBudget {
         while (!queue.isEmpty()) {
             Account next = queue.first();
             long amount = next.waiters.getFirst().amount;
-            if (!takeOfCapacity(next, amount, capacity) && !takeOfReserve(next, amount)) {
+            if (!takeInTurn(next, amount) && !takeOfReserve(next, amount)) {
                 next = changed;
                 if (next.waiters.isEmpty() || !takeOfReserve(next, next.waiters.getFirst().amount)) {
                     break;

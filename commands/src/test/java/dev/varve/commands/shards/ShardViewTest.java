@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
@@ -68,6 +69,19 @@ class ShardViewTest {
 
     private long finish(int number) {
         return write(FrameKind.DELETE, PreparedRow.key(attempt(number)), new byte[0]);
+    }
+
+    @Test
+    void preparedKeysCountInTheHeapUntilTheirFinishOrTheEndOfTheReplica() {
+        HeapBudget heap = HeapBudget.of(store);
+        prepare(1, List.of(new byte[1000]), List.of(M_TO_P));
+        assertThat(heap.usedBytes()).isGreaterThan(1000);
+        finish(1);
+        assertThat(heap.usedBytes()).isZero();
+
+        prepare(2, List.of(new byte[1000]), List.of());
+        view.close();
+        assertThat(heap.usedBytes()).isZero();
     }
 
     @Test

@@ -20,6 +20,26 @@ class FairBudgetTest {
     }
 
     @Test
+    void theUpperHalfOfTheCapacityDependsOnTheHeap() {
+        FairBudget budget = new FairBudget(100, 40);
+        HeapBudget heap = new HeapBudget(800);
+        heap.count(this, () -> 500);
+        budget.limitBy(heap::hasRoom);
+
+        assertThat(budget.tryTake(EVE, 100)).as("an unused budget").isTrue();
+        budget.release(EVE, 60);
+        assertThat(budget.tryTake(EVE, 10)).isTrue();
+        await(budget, EVE, 10);
+        assertThat(budget.tryTake(ANN, 10)).as("the reserve").isTrue();
+        budget.retry();
+        assertThat(granted).isEmpty();
+
+        heap.forget(this);
+        budget.retry();
+        assertThat(granted).containsExactly("eve10");
+    }
+
+    @Test
     void aTenantWhoIsAloneGetsTheWholeCapacityButNoReserve() {
         FairBudget budget = new FairBudget(100, 40);
         assertThat(budget.tryTake(EVE, 100)).isTrue();

@@ -157,8 +157,10 @@ final class RunLimits implements Supervisor, AutoCloseable {
         if (bytes > limit) {
             throw exceeded("the script would allocate more than the limit of " + limit
                     + " bytes of memory (--script-memory-limit, and a third of the heap that --memory sets)");
-        } else if (bytes <= FREE_BYTES || hasReserve) {
-            return hasReserve ? limit : Math.min(limit, FREE_BYTES);
+        } else if (hasReserve) {
+            return growReserve(bytes, limit);
+        } else if (bytes <= FREE_BYTES) {
+            return Math.min(limit, FREE_BYTES);
         }
         long wanted = Math.min(limit, bytes + bytes / 2);
         if (wanted <= takenBytes || scripts.memory().tryTake(view.tenant(), wanted - takenBytes)) {
@@ -166,7 +168,13 @@ final class RunLimits implements Supervisor, AutoCloseable {
             return takenBytes;
         }
         awaitReserve();
-        return limit;
+        return growReserve(bytes, limit);
+    }
+
+    private long growReserve(long bytes, long limit) {
+        long granted = Math.min(limit, bytes + bytes / 8);
+        scripts.memory().growReserve(granted);
+        return granted;
     }
 
     private void awaitReserve() {

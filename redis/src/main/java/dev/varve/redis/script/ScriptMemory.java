@@ -1,6 +1,7 @@
 package dev.varve.redis.script;
 
 import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.Tenant;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -17,15 +18,30 @@ final class ScriptMemory {
 
     private final FairBudget common;
     private final FairBudget reserve = new FairBudget(1, 0);
+    private volatile HeapBudget heap = new HeapBudget(Long.MAX_VALUE);
+
+    /** Written by the run that has the reserve. */
+    private volatile long reserveBytes;
 
     /** @param commonBytes what a tenant who is alone may take. Other tenants have a quarter as much beyond that */
     ScriptMemory(long commonBytes) {
         this.common = new FairBudget(commonBytes, commonBytes / 4);
     }
 
-    /** Takes bytes from the common part. Returns false if it has too few. */
+    void shareHeap(HeapBudget shared) {
+        heap = shared;
+        shared.count(this, () -> common.used() + reserveBytes);
+    }
+
+    /** Takes bytes from the common part. Returns false if it, or the heap, has too few. */
     boolean tryTake(Tenant tenant, long bytes) {
-        return common.tryTake(tenant, bytes);
+        if (!common.tryTake(tenant, bytes)) {
+            return false;
+        } else if (heap.mayKeep(common.held(tenant))) {
+            return true;
+        }
+        common.release(tenant, bytes);
+        return false;
     }
 
     void release(Tenant tenant, long bytes) {
@@ -53,7 +69,16 @@ final class ScriptMemory {
         }
     }
 
+    /** Lets the run that has the reserve grow to a size. Fails if the heap has no room for that. */
+    void growReserve(long bytes) {
+        reserveBytes = bytes;
+        if (!heap.mayKeep(bytes)) {
+            throw HeapBudget.full();
+        }
+    }
+
     void releaseReserve(Tenant tenant) {
+        reserveBytes = 0;
         reserve.release(tenant, 1);
     }
 }

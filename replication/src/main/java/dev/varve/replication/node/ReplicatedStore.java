@@ -753,6 +753,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         store.state().log().waitNoLonger();
         link.close();
         raft.close();
+        shardView.close();
         listeners.ended(this);
     }
 }

@@ -1,6 +1,7 @@
 package dev.varve.server.net;
 
 import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.Tenant;
 
 /**
@@ -18,6 +19,9 @@ public final class RequestMemory {
     /** An answer has to fit into one buffer. */
     private static final long SHARE_BYTES_MAX = 1 << 30;
 
+    /** G1 gives a large array whole regions, so a value of 1 MiB takes 2 MiB of the heap. */
+    private static final int LARGE_FACTOR = 2;
+
     private final FairBudget small;
     private final FairBudget large;
     private final long shareBytes;
@@ -34,6 +38,13 @@ public final class RequestMemory {
     /** A quarter more is kept for tenants who hold little. */
     private static FairBudget budget(long capacityBytes) {
         return new FairBudget(capacityBytes, capacityBytes / 4);
+    }
+
+    /** Lets this memory count in the heap of a node, and depend on it. Must be repeated now and then. */
+    public void shareHeap(HeapBudget heap) {
+        heap.count(this, () -> small.used() + LARGE_FACTOR * large.used());
+        large.limitBy(bytes -> heap.hasRoom(LARGE_FACTOR * bytes));
+        large.retry();
     }
 
     /**

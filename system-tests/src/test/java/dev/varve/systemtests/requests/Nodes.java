@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Nodes implements AutoCloseable {
 
-    private static final List<String> JVM = List.of("-Xmx96m", "-XX:TieredStopAtLevel=1");
+    static final List<String> JVM = List.of("-Xmx96m", "-XX:TieredStopAtLevel=1");
 
     private final List<String> names = ShardLayout.IS_WANTED ? ShardLayout.NAMES : ClusterProcesses.NAMES;
     private final Map<String, Integer> redisPorts = new HashMap<>();
