@@ -60,6 +60,8 @@ public interface Proposer {
      * Returns a <em>raise</em>, which lifts the revision of a shard to a floor or beyond, and brings its settled
      * revision up to date. It changes no key. It is submitted and reported like a write, in the same order.
      *
+     * @param floor 0 for the clock. An idle shard stops at any other floor. If it went on to the clock, the shards of
+     *     a range would overtake each other, and need a raise for each read
      * @param callback receives the revision that the shard has reached
      */
     default PreparedWrite raise(long floor, WriteCallback callback) {

@@ -55,6 +55,8 @@ public final class ShardLeader {
     /** The rows from which an epoch begins. */
     record Rows(Descriptor descriptor, List<Participant.Found> prepared, List<Coordinator.Decision> decisions) {}
 
+    private record Raise(long floor, List<Consumer<ShardReply>> callers) {}
+
     final int id;
     final ShardSteps steps;
     final ShardCalls calls;
@@ -80,6 +82,9 @@ public final class ShardLeader {
 
     private @Nullable Split split;
     private boolean ticks;
+
+    /** The latest raise, until it has ended. */
+    private @Nullable Raise raise;
 
     /** Set only by tests. */
     @Nullable
@@ -139,13 +144,23 @@ public final class ShardLeader {
         });
     }
 
+    /** Readers ask at the same time, and by replicas that are behind. A second raise would pass their floor. */
     private void raise(long floor, Consumer<ShardReply> caller) {
-        submit(
-                write -> steps.proposer().raise(floor, write),
-                Long.MAX_VALUE,
-                write -> reply(
-                        caller,
-                        write.failure == null ? new ShardReply.Done(write.revision) : ShardReply.of(write.failure)));
+        if (floor > 0 && steps.state().settledRevision() >= floor) {
+            reply(caller, new ShardReply.Done(steps.state().revision()));
+        } else if (floor > 0 && raise != null && raise.floor >= floor) {
+            raise.callers.add(caller);
+        } else {
+            Raise next = new Raise(floor, new ArrayList<>(List.of(caller)));
+            raise = next;
+            submit(write -> steps.proposer().raise(floor, write), Long.MAX_VALUE, write -> raised(next, write));
+        }
+    }
+
+    private void raised(Raise ended, PendingCommand write) {
+        raise = ended.equals(raise) ? null : raise;
+        ShardReply answer = write.failure == null ? new ShardReply.Done(write.revision) : ShardReply.of(write.failure);
+        ended.callers.forEach(caller -> reply(caller, answer));
     }
 
     /** Returns how many spanning writes this node coordinates now. */
@@ -365,6 +380,7 @@ public final class ShardLeader {
     void suspend(StoreException reason) {
         refusal = reason;
         split = null;
+        raise = null;
         coordinator.suspend(reason);
         participant.suspend(reason);
     }

@@ -17,6 +17,7 @@ import dev.varve.commands.shards.RemoteKeys;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.WrongShard;
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
@@ -311,6 +312,7 @@ class SpanningWriteTest {
     private void onOneNode(long heapBytes) {
         cluster = new SimulatedShards(1, null);
         cluster.heapBytes = heapBytes;
+        cluster.heap = new HeapBudget(heapBytes);
         cluster.memory = new SequencerMemory(leader(0).store, SequencerLimits.defaults());
         cluster.splitAt("h", "p");
     }
@@ -388,6 +390,23 @@ class SpanningWriteTest {
 
         assertNamesMemory(failure(await(send(putIfAbsent("a", manyKeys("q", KEYS_MAX + 1))))));
         assertThat(keys(1)).isEmpty();
+    }
+
+    @Test
+    void manyKeysAreRefusedWhileOtherBudgetsFillTheHeap() {
+        onOneNode(SMALL_HEAP);
+        cluster.heap.count(this, () -> SMALL_HEAP);
+        Command large = putIfAbsent("a", manyKeys("q", KEYS_MAX - 10));
+
+        assertThat(failure(await(send(large)))).hasMessageContaining("than the node has free");
+        assertThat(await(send(putIfAbsent("b", manyKeys("q", 10)))).committed).isPositive();
+
+        // The home has room now, but not the participant beside it.
+        cluster.heap.count(this, () -> SMALL_HEAP / 4 * 3 - (6 << 20));
+        assertThat(failure(await(send(large)))).hasMessageContaining("lacks memory");
+
+        cluster.heap.forget(this);
+        assertThat(await(send(large)).committed).isPositive();
     }
 
     @Test
@@ -759,6 +778,50 @@ class SpanningWriteTest {
 
         assertThat(await(waiting).committed).isPositive();
         assertThat(advanced[0] - begin).isGreaterThan(1_500_000_000L);
+    }
+
+    @Test
+    void raisesToOneFloorShareAnEntry() {
+        long floor = cluster.group(2).revision() + 1;
+        List<ShardReply> replies = new ArrayList<>();
+        for (int i = 0; i < 3; i++) {
+            leader(2).leader.handle(new ShardRequest.Raise(floor), replies::add);
+        }
+        cluster.runUntil(() -> replies.size() == 3);
+
+        assertThat(replies).containsOnly(new ShardReply.Done(cluster.group(2).revision()));
+    }
+
+    @Test
+    void aReadThatWaitsForALongScriptLetsTheWritersOfItsOtherKeysPass() {
+        CompletableFuture<LockSet> locked = new CompletableFuture<>();
+        Answer writer = new Answer();
+        boolean[] begun = {false};
+        boolean[] passed = {false};
+
+        run("i", view -> {
+            view.put(bytes("q"), bytes("1"), 0);
+            for (int i = 0; i < 30 && !passed[0]; i++) {
+                if (!begun[0]) {
+                    new ReadLocks(cluster.catalogue, cluster.stamp(), LockMemory.ofHeap(cluster.heapBytes))
+                            .lock(
+                                    Tenant.ANONYMOUS,
+                                    List.of(bytes("a"), bytes("q")),
+                                    List.of(),
+                                    Long.MAX_VALUE,
+                                    (locks, _) -> locked.complete(locks));
+                    cluster.runFor(100);
+                    cluster.submit(cluster.catalogue, puts("a").command(Sender.ANONYMOUS), writer);
+                    begun[0] = true;
+                }
+                cluster.runFor(100);
+                view.spend(20_000);
+                passed[0] = writer.committed > 0;
+            }
+        });
+
+        assertThat(passed).containsExactly(true);
+        cluster.catalogue.await(locked).close();
     }
 
     @Test

@@ -34,6 +34,7 @@ import dev.varve.service.ReadTerms;
 import dev.varve.service.ResultsReader;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -55,6 +56,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Gatherers;
 import java.util.stream.IntStream;
@@ -678,13 +680,29 @@ class ShardedReadsTest {
 
     /** Prepares a put. The home never reports the outcome, since it has not reached the term of the attempt. */
     private AttemptId prepare(String key) {
-        AttemptId attempt = new AttemptId(cluster.shardOf("z"), Long.MAX_VALUE, ++attempts);
-        ShardReply.Locked locked = (ShardReply.Locked)
-                call(key, new ShardRequest.Lock(attempt, Tenant.SYSTEM, List.of(bytes(key)), List.of(), true));
+        AttemptId attempt = nextAttempt();
+        prepare(attempt, (ShardReply.Locked) lock(attempt, key, true), key);
+        return attempt;
+    }
+
+    /** Its home is the shard in the middle. */
+    private AttemptId nextAttempt() {
+        return new AttemptId(cluster.shardOf("g"), Long.MAX_VALUE, ++attempts);
+    }
+
+    private ShardReply lock(AttemptId attempt, String key, boolean waits) {
+        ShardRequest lock = new ShardRequest.Lock(attempt, Tenant.SYSTEM, List.of(bytes(key)), List.of(), waits);
+        ShardReply reply = call(key, lock);
+        while (reply instanceof ShardReply.Waiting) {
+            reply = call(key, lock);
+        }
+        return reply;
+    }
+
+    private void prepare(AttemptId attempt, ShardReply.Locked locked, String key) {
         FrameEncoder put = new FrameEncoder(64).add(FrameKind.PUT, true, Frames.USER, bytes(key), bytes("prepared"));
         assertThat(call(key, new ShardRequest.Prepare(attempt, locked.lock(), Slice.of(put, false))))
                 .isInstanceOf(ShardReply.Done.class);
-        return attempt;
     }
 
     private ShardReply call(String key, ShardRequest request) {
@@ -713,46 +731,111 @@ class ShardedReadsTest {
 
     @Test
     void aReadThatHasLostALockIsRepeated() throws Exception {
-        assertThat(readWhileALockIsLost()).isEqualTo("new new");
+        assertThat(readWhileALockIsLost()).isEqualTo("new prepared");
         plant("CONFIRMS_NO_LOCK");
-        assertThat(readWhileALockIsLost()).isEqualTo("old new");
+        assertThat(readWhileALockIsLost()).isEqualTo("old prepared");
     }
 
-    /** Reads {@code a}, and then {@code z}. In between, the lock of {@code a} ends with its leader, and both change. */
+    /** A read locks {@code a}, and waits for {@code z}. The lock of {@code a} ends with its leader, and both change. */
     private String readWhileALockIsLost() throws Exception {
         redis("a", "MSET", "a", "old", "z", "old");
-        CompletableFuture<Boolean> reached = new CompletableFuture<>();
-        CompletableFuture<Boolean> changed = new CompletableFuture<>();
-        Operation both = new Operation() {
-            @Override
-            public List<byte[]> keys() {
-                return List.of(bytes("a"), bytes("g"));
-            }
-
-            @Override
-            public Result apply(KeyView view) {
-                var _ = view.find(bytes("h")); // A key that is not named makes the read take locks.
-                String first = value(view, "a");
-                reached.complete(true);
-                var _ = changed.join();
-                return new Result(null, 0, bytes(first + " " + value(view, "z")));
-            }
-        };
+        AttemptId attempt = nextAttempt();
+        ShardReply.Locked locked = (ShardReply.Locked) lock(attempt, "z", true);
         Reader reader = new Reader();
-        service("a").read(caller("a"), List.of(both), terms("a"), reader);
-        try {
-            var _ = reached.get(30, TimeUnit.SECONDS);
+        Callable<?> renew = () -> {
+            Thread.sleep(50);
+            return call("z", new ShardRequest.Renew(attempt, ShardRequest.NEVER));
+        };
+        whileRunning(List.of(renew), () -> {
+            Operation both = new UnderLocks(List.of("a", "z"), view -> value(view, "a") + " " + value(view, "z"));
+            service("a").read(caller("a"), List.of(both), terms("a"), reader);
+            ShardedCluster.until("the read has locked a", () -> {
+                AttemptId probe = nextAttempt();
+                boolean isBusy = lock(probe, "a", false) instanceof ShardReply.Busy;
+                call("a", new ShardRequest.Unlock(probe, null));
+                return isBusy && reader.hasLocked;
+            });
             int shard = cluster.shardOf("a");
-            String leader = cluster.leader(shard);
             List<String> others = new ArrayList<>(cluster.nodesOf(shard));
-            others.remove(leader);
+            others.remove(cluster.leader(shard));
             cluster.transfer(shard, others.getFirst());
-            assertThat(redis("a", "MSET", "a", "new", "z", "new")).isEqualTo("+OK");
-            assertThat(redis("a", "SET", "z", "new")).isEqualTo("+OK"); // It waits until the key is unlocked.
-        } finally {
-            changed.complete(true);
+            assertThat(redis("a", "SET", "a", "new")).isEqualTo("+OK");
+            return null;
+        });
+        prepare(attempt, locked, "z");
+        call("z", new ShardRequest.Finish(attempt, 1));
+        return valuesOf(reader).getFirst();
+    }
+
+    /** An operation that first scans, which makes a read take locks. */
+    private record UnderLocks(List<String> named, Function<KeyView, String> steps) implements Operation {
+        @Override
+        public List<byte[]> keys() {
+            return named.stream().map(ShardedReadsTest::bytes).toList();
         }
-        return new String(reader.results.get(30, TimeUnit.SECONDS).getFirst().value(), ISO_8859_1);
+
+        @Override
+        public Result apply(KeyView view) {
+            var _ = keysIn(view, "none");
+            return new Result(null, 0, bytes(steps.apply(view)));
+        }
+    }
+
+    private static List<String> keysIn(KeyView view, String prefix) {
+        List<String> keys = new ArrayList<>();
+        view.scanKeys(
+                KeyRange.prefix(bytes(prefix)),
+                (key, type) -> keys.add(new String(key, ISO_8859_1) + ":" + type.get()));
+        return keys;
+    }
+
+    private String readUnderLocks(String node, List<String> named, Function<KeyView, String> steps) {
+        Reader reader = new Reader();
+        service(node).read(caller(node), List.of(new UnderLocks(named, steps)), terms(node), reader);
+        return valuesOf(reader).getFirst();
+    }
+
+    @Test
+    void writersDoNotWaitForTheOperationsOfAReadWhichStillSeeOneMoment() throws IOException {
+        String large = "v".repeat(100_000);
+        for (String node : cluster.nodes()) {
+            redis("a", "FLUSHALL");
+            redis("a", "MSET", "a", "old", "c", "other", "z", large);
+            redis("a", "HSET", "b", "field", large);
+            String seen = readUnderLocks(node, List.of("a", "b", "d", "z"), view -> {
+                for (String write : List.of("DEL a b", "MSET d new z new")) {
+                    assertThat(unchecked(() -> redis("b", write.split(" ")))).doesNotStartWith("-");
+                }
+                List<Integer> fields = new ArrayList<>();
+                Objects.requireNonNull(view.rows(bytes("b"))).forEach(row -> fields.add(row.value().length));
+                return value(view, "a") + " " + value(view, "z").length() + " " + fields + " " + keysIn(view, "");
+            });
+            assertThat(seen).isEqualTo("old 100000 [100000] [a:STRING, b:HASH, c:STRING, z:STRING]");
+        }
+    }
+
+    @Test
+    void aReadUnderLocksFetchesManyValuesAndIsRepeatedOnlyAFewTimesForKeysThatItHasNotNamed() throws IOException {
+        List<String> keys = IntStream.range(0, 600)
+                .mapToObj(i -> (i < 300 ? "b/" : "r/") + (1000 + i))
+                .toList();
+        Stream<String> pairs = keys.stream().flatMap(key -> Stream.of(key, key.repeat(500)));
+        assertThat(redis("a", Stream.concat(Stream.of("MSET"), pairs).toArray(String[]::new)))
+                .isEqualTo("+OK");
+        for (String node : cluster.nodes()) {
+            for (List<String> named : List.of(keys, List.of("a", "z"))) {
+                AtomicInteger runs = new AtomicInteger();
+                String right = readUnderLocks(node, named, view -> {
+                    runs.incrementAndGet();
+                    long count = keys.stream()
+                            .filter(key -> value(view, key).equals(key.repeat(500)))
+                            .count();
+                    return count + " of " + keysIn(view, "").size();
+                });
+                assertThat(right).isEqualTo("600 of " + (600 + KEYS.size()));
+                assertThat(runs).hasValueLessThan(20);
+            }
+        }
     }
 
     private static String value(KeyView view, String key) {
@@ -768,15 +851,41 @@ class ShardedReadsTest {
         assertThat(isLastShardBelowAFirstPage("a")).isTrue();
     }
 
+    /** The first listings may raise shards, and so may a sweep or a clock. So the rounds are repeated. */
+    @Test
+    void listingsLeaveAQuietClusterQuiet() {
+        List<Callable<?>> readers = new ArrayList<>();
+        for (String node : cluster.nodes()) {
+            for (String query : List.of("", "limit=1", "limit=1&reverse=true", "delimiter=/", "prefix=f/&limit=9")) {
+                readers.add(() -> keysOf(get(node, "/v1/keys?" + query)));
+            }
+        }
+        ShardedCluster.until("no shard gets an entry", () -> {
+            List<Long> before = revisions();
+            for (int round = 0; round < 3; round++) {
+                readers.stream().map(ShardedReadsTest::async).toList().forEach(CompletableFuture::join);
+            }
+            return revisions().equals(before);
+        });
+    }
+
+    private List<Long> revisions() {
+        return Stream.of("a", "g", "z").map(this::revisionOfShard).toList();
+    }
+
+    private long revisionOfShard(String key) {
+        int shard = cluster.shardOf(key);
+        return Objects.requireNonNull(cluster.host(cluster.leader(shard)).replica(shard))
+                .store()
+                .revision();
+    }
+
     /** A write to such a shard could get a revision that a watch from the page's revision does not report. */
     private boolean isLastShardBelowAFirstPage(String node) throws IOException {
         assertThat(redis(node, "GET", "z")).isEqualTo("$1 z"); // The last shard has finished all its writes.
         redis(node, "SET", "a", "newest");
         String revision = get(node, "/v1/keys?limit=1").header("varve-revision");
-        int last = cluster.shardOf("z");
-        return Objects.requireNonNull(cluster.host(cluster.leader(last)).replica(last))
-                        .store()
-                        .revision()
+        return revisionOfShard("z")
                 < Objects.requireNonNull(RevisionToken.parse(revision)).revision();
     }
 

@@ -25,7 +25,7 @@ final class FetchedKeys implements StoredKeys {
     static final class NeedsLocks extends Error {
         private static final long serialVersionUID = 1L;
 
-        private NeedsLocks() {
+        NeedsLocks() {
             super("the read needs locks", null, false, false);
         }
     }

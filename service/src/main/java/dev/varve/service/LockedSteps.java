@@ -3,28 +3,44 @@ package dev.varve.service;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.shards.LockSet;
-import dev.varve.commands.shards.Setback;
+import dev.varve.commands.shards.RemoteKeys;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.sharing.ThreadShare;
+import dev.varve.commands.users.ReadableRanges;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs steps of a read under locks. A step counts only if each leader confirms its lock afterwards. Otherwise the step
- * is repeated. The locks end before the request goes on, since its front end may make it wait, or give it up. One
- * thread at a time.
+ * Runs steps of a read on keys that were locked. It locks them, opens snapshots, and lets each leader confirm and end
+ * its lock. Only then does the step run, so writers never wait for a client's script. If the step meets a further key,
+ * all that is repeated with this key. One thread at a time.
  */
 final class LockedSteps {
+
+    /**
+     * So many keys that were not named are locked singly. Then the read locks the prefix that all such keys share, so a
+     * script with thousands of them is repeated only a few times.
+     */
+    private static final int SINGLE_KEYS_MAX = 4;
 
     private final Reading reading;
     private final ShardReads reads;
     private final Tenant tenant;
     private final ReadPool pool;
 
-    /** The keys that the read has named, and those that its steps have met. */
-    private List<byte[]> named;
+    /** The keys that the read has named. */
+    private final List<byte[]> named;
+
+    /** The keys at which steps have stopped. */
+    private final List<byte[]> met = new ArrayList<>(0);
 
     private @Nullable SpanningKeys keys;
     private int tries;
@@ -46,85 +62,143 @@ final class LockedSteps {
     /** Like {@link ReadPool#run}, for a step that ends in one turn. */
     void run(ReadPool.Step step) {
         reading.waitsFor(ReadRequest.Wait.LOCK);
-        lock(step, reading.suspend());
+        new Attempt(step, reading.suspend()).begin();
     }
 
-    private void lock(ReadPool.Step step, Executor suspended) {
-        reads.locks().lock(tenant, named, List.of(), reading.terms.deadlineNanos(), (locks, failure) -> {
-            if (locks == null) {
-                fail(requireNonNull(failure), suspended);
-                return;
-            }
-            Runnable free =
-                    locks.sizeBytes() <= RoutedRead.FREE_BYTES ? () -> {} : reads.tryHold(tenant, locks.sizeBytes());
+    /** Returns the keys with the common prefix of those that were met, in their shards, as far as the user may read. */
+    private List<KeyRange> rangesToLock() {
+        if (met.size() <= SINGLE_KEYS_MAX) {
+            return List.of();
+        }
+        List<byte[]> sorted = met.stream().sorted(Arrays::compareUnsigned).toList();
+        int common = Arrays.mismatch(sorted.getFirst(), sorted.getLast());
+        byte[] prefix = common < 0 ? sorted.getFirst() : Arrays.copyOf(sorted.getFirst(), common);
+        List<KeyRange> readable = ReadableRanges.of(reading.caller.current().user(), KeyRange.prefix(prefix));
+        return reads.cut(readable).stream()
+                .flatMap(List::stream)
+                .filter(range -> met.stream().anyMatch(range::contains))
+                .toList();
+    }
+
+    private final class Attempt extends PooledRequest {
+        private final ReadPool.Step step;
+        private final Executor suspended;
+        private final ShardSnapshots snapshots = ShardSnapshots.until(reads, reading.terms.deadlineNanos());
+        private final LockSet scans = reads.locks().none(tenant);
+        private volatile @Nullable LockSet held;
+        private final AtomicReference<@Nullable Runnable> freeMemory = new AtomicReference<>();
+
+        Attempt(ReadPool.Step step, Executor suspended) {
+            super(LockedSteps.this.reads, LockedSteps.this.tenant);
+            this.step = step;
+            this.suspended = suspended;
+        }
+
+        void begin() {
+            take(() -> {
+                List<KeyRange> ranges = rangesToLock();
+                List<byte[]> single =
+                        Stream.concat(named.stream(), met.stream()).toList();
+                reads.locks().lock(tenant, single, ranges, reading.terms.deadlineNanos(), (locks, failure) -> {
+                    if (locks == null) {
+                        failed(ServiceException.of(requireNonNull(failure)));
+                    } else {
+                        held = locks;
+                        locks.closeAfter(SnapshotPart.LOCKED_MILLIS_MAX);
+                        suspend().execute(() -> open(locks, ranges));
+                    }
+                });
+            });
+        }
+
+        private void open(LockSet locks, List<KeyRange> ranges) {
+            long bytes = locks.sizeBytes();
+            Runnable free = bytes <= RoutedRead.FREE_BYTES ? () -> {} : reads.tryHold(tenant, bytes);
             if (free == null) {
-                again(locks, Setback.of(Setback.Next.PAUSE, "this node lacks memory for the keys"), step, suspended);
-            } else if (!pool.begin(tenant, () -> read(locks, free, step, suspended))) {
-                free.run();
-                locks.close();
-                fail(new StoreException(StoreException.Kind.OVERLOADED, "too many reads wait for a thread"), suspended);
-            }
-        });
-    }
-
-    private void read(LockSet locks, Runnable free, ReadPool.Step step, Executor suspended) {
-        Runnable next;
-        try (SpanningKeys locked = new SpanningKeys(reads, locks)) {
-            keys = locked;
-            reading.requireTime();
-            Caller checked = reading.caller.current();
-            Runnable result = requireNonNull(step.run());
-            next = () -> {
-                if (checked.isCurrent()) {
-                    result.run();
-                } else { // The shards may have seen a change of rights before this node has.
-                    run(step);
-                }
-            };
-        } catch (RuntimeException | Error e) { // Also a failure may be due to keys that were not locked any more.
-            ServiceException failure = ServiceException.ofRead(e);
-            next = () -> reading.failed(failure);
-        } finally {
-            keys = null;
-            free.run();
-        }
-        confirm(locks, next, step, suspended);
-    }
-
-    private void confirm(LockSet locks, Runnable next, ReadPool.Step step, Executor suspended) {
-        if (reads.has(ShardReads.PlantedBug.CONFIRMS_NO_LOCK) && locks.setback() == null) {
-            locks.close();
-            suspended.execute(next);
-            return;
-        }
-        locks.confirm(setback -> {
-            if (setback != null) {
-                again(locks, setback, step, suspended);
+                again(new ServiceException(ServiceException.Kind.OVERLOADED, "this node lacks memory for the keys"));
                 return;
             }
-            named = locks.keys();
+            freeMemory.set(free);
+            List<KeyRange> cut = locks.shards().stream()
+                    .flatMap(shard -> ShardReads.clip(ranges, shard.descriptor()).stream())
+                    .toList();
+            LockedKeys locked = new LockedKeys(
+                    locks.keys(), locks.shown(), cut, snapshots, new RemoteKeys(scans), reading.replica.times());
+            var _ = SnapshotPart.openLocked(reads, reading.caller, locks, locked::rangesToOpen, 0, snapshots)
+                    .whenComplete((_, failure) -> take(() -> {
+                        if (failure == null) {
+                            confirmed(locks, locked);
+                        } else if (SnapshotPart.mayPass(failure, locks)) {
+                            again(ServiceException.ofFuture(failure));
+                        } else {
+                            failed(ServiceException.ofFuture(failure));
+                        }
+                    }));
+        }
+
+        /** The shards may have seen a change of rights before this node has. */
+        private void confirmed(LockSet locks, LockedKeys locked) {
+            held = null;
             locks.shards().forEach(shard -> reads.shards.router().answered(shard.revision()));
             reads.awaitUsers(locks.revision(), reading.terms.deadlineNanos(), failure -> {
-                if (failure == null) {
-                    suspended.execute(() -> Reading.guarded(reading, next));
-                } else {
-                    fail(failure, suspended);
+                if (failure != null) {
+                    failed(ServiceException.of(failure));
+                } else if (!pool.begin(tenant, () -> take(() -> read(locked)))) {
+                    failed(new ServiceException(ServiceException.Kind.OVERLOADED, "too many reads wait for a thread"));
                 }
             });
-        });
-    }
-
-    private void again(LockSet locks, Setback setback, ReadPool.Step step, Executor suspended) {
-        locks.close();
-        named = locks.keys();
-        if (setback.isFinal() || reads.nanos() - reading.terms.deadlineNanos() >= 0) {
-            fail(setback.failure(), suspended);
-        } else {
-            reads.later(() -> lock(step, suspended), setback.pauseMillis(++tries));
         }
-    }
 
-    private void fail(StoreException failure, Executor suspended) {
-        suspended.execute(() -> reading.failed(ServiceException.of(failure)));
+        private void read(LockedKeys locked) {
+            Runnable next;
+            try {
+                next = apply(locked);
+            } catch (LockedKeys.NotLocked stop) {
+                met.add(stop.key);
+                close();
+                new Attempt(step, suspended).begin();
+                return;
+            } catch (StoreException | ServiceException e) {
+                ServiceException failure = ServiceException.ofRead(e);
+                if (!SnapshotPart.mayPass(failure, scans) && failure.kind() != ServiceException.Kind.SNAPSHOT_EXPIRED) {
+                    throw failure;
+                }
+                again(failure);
+                return;
+            }
+            close();
+            suspended.execute(() -> Reading.guarded(reading, next));
+        }
+
+        private Runnable apply(LockedKeys locked) {
+            try (SpanningKeys all = new SpanningKeys(reads, locked)) {
+                keys = all;
+                reading.requireTime();
+                return requireNonNull(step.run());
+            } finally {
+                keys = null;
+            }
+        }
+
+        private void again(ServiceException failure) {
+            if (reads.nanos() - reading.terms.deadlineNanos() >= 0) {
+                failed(failure);
+            } else {
+                close();
+                reads.later(() -> new Attempt(step, suspended).begin(), RoutedRead.pauseMillis(tries++));
+            }
+        }
+
+        @Override
+        public void failed(ServiceException failure) {
+            close();
+            suspended.execute(() -> reading.failed(failure));
+        }
+
+        private void close() {
+            Optional.ofNullable(held).ifPresent(LockSet::close);
+            snapshots.close();
+            Optional.ofNullable(freeMemory.getAndSet(null)).ifPresent(Runnable::run);
+        }
     }
 }

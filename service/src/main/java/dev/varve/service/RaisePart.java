@@ -27,6 +27,7 @@ final class RaisePart extends ShardPart<Boolean> {
     void begin(Reading reading) {
         reading.whenRaised(floor, () -> {
             reading.requireOwn(hull());
+            reads.shards.router().answered(reading.store.revision());
             complete(true);
         });
     }

@@ -350,25 +350,34 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         spend(caller.user().rights().size());
         ScanLimit limit = scans == null ? new ScanLimit() : scans;
         scans = limit;
+        KeyVisitor counting = (key, type) -> {
+            spend(1);
+            limit.count(key);
+            return visitor.visit(key, type);
+        };
         for (KeyRange readable : ReadableRanges.of(caller.user(), range)) {
-            try (StoredCursor cursor = spanning == null
-                    ? keys.keys(readable, Order.ASCENDING, false)
-                    : spanning.scan(readable, this::requireMemory)) {
-                if (spanning == null
-                        && reading.checksKeys()
-                        && (!reading.descriptor().has(readable) || reading.meetsPrepared(readable))) {
-                    throw new Stop(Need.SHARDS);
-                }
-                while (StoredRows.next(cursor, this)) {
-                    spend(1);
-                    byte[] key = cursor.key();
-                    limit.count(key);
-                    requireTime(cursor.deadlineMicros());
-                    if (!visitor.visit(key, () -> Head.typeAt(cursor))) {
-                        return;
-                    }
+            if (!(spanning == null
+                    ? scan(readable, counting)
+                    : spanning.scan(readable, this, this::requireMemory, counting))) {
+                return;
+            }
+        }
+    }
+
+    /** Returns whether the visitor wants to go on. */
+    private boolean scan(KeyRange range, KeyVisitor visitor) {
+        try (StoredCursor cursor = keys.keys(range, Order.ASCENDING, false)) {
+            if (reading.checksKeys() && (!reading.descriptor().has(range) || reading.meetsPrepared(range))) {
+                throw new Stop(Need.SHARDS);
+            }
+            Supplier<KeyType> type = () -> Head.typeAt(cursor);
+            while (StoredRows.next(cursor, this)) {
+                requireTime(cursor.deadlineMicros());
+                if (!visitor.visit(cursor.key(), type)) {
+                    return false;
                 }
             }
+            return true;
         }
     }
 
@@ -457,7 +466,8 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     @Override
     public Times times() {
-        return reading.replica.times();
+        Times fixed = spanning == null ? null : spanning.times();
+        return fixed == null ? reading.replica.times() : fixed;
     }
 
     @Override

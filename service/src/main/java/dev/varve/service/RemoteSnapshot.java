@@ -48,10 +48,21 @@ final class RemoteSnapshot implements StoredKeys {
     private record Entry(byte[] key, Stored stored) {}
 
     /** @param more whether further entries may follow the last one */
-    private record Page(List<Entry> entries, boolean more) {}
+    private record Page(List<Entry> entries, boolean more) {
+
+        @Nullable
+        Stored first() {
+            return entries.isEmpty() ? null : entries.getFirst().stored;
+        }
+    }
 
     /** @param lengthMax the page has no longer values, except for heads */
-    private record Query(boolean ofRows, KeyRange range, Order order, int lengthMax, int entriesMax) {}
+    private record Query(boolean ofRows, KeyRange range, Order order, int lengthMax, int entriesMax) {
+
+        static Query ofOne(boolean isRow, byte[] key, int lengthMax) {
+            return new Query(isRow, KeyRange.closed(key, key), Order.ASCENDING, lengthMax, 1);
+        }
+    }
 
     private final ShardReads reads;
     private final int shard;
@@ -100,8 +111,24 @@ final class RemoteSnapshot implements StoredKeys {
     }
 
     private @Nullable Stored one(boolean isRow, byte[] key, int lengthMax) {
-        Page page = ask(new Query(isRow, KeyRange.closed(key, key), Order.ASCENDING, lengthMax, 1));
-        return page.entries.isEmpty() ? null : page.entries.getFirst().stored;
+        return ask(Query.ofOne(isRow, key, lengthMax)).first();
+    }
+
+    /** Asks for some keys at once. The result ends before the first key whose question has failed. */
+    List<@Nullable Stored> several(List<byte[]> keys, int lengthMax) {
+        long deadlineNanos = reads.nanos() + PAGE_NANOS_MAX;
+        List<CompletableFuture<Page>> pages = keys.stream()
+                .map(key -> send(Query.ofOne(false, key, lengthMax), deadlineNanos))
+                .toList();
+        List<@Nullable Stored> found = new ArrayList<>();
+        for (CompletableFuture<Page> page : pages) {
+            try {
+                found.add(page.join().first());
+            } catch (CompletionException e) {
+                return found;
+            }
+        }
+        return found;
     }
 
     @Override
@@ -116,18 +143,21 @@ final class RemoteSnapshot implements StoredKeys {
 
     // ---- Messages ----
 
-    /** Waits for a page. It asks again while the other node lacks memory. */
-    private Page ask(Query query) {
+    private CompletableFuture<Page> send(Query query, long deadlineNanos) {
         BodyWriter out = ReadCodec.flag(new BodyWriter(ENTRY_BYTES).i64(lease), query.ofRows);
         ReadCodec.flag(ReadCodec.range(out, query.range), query.order == Order.DESCENDING);
         byte[] question = out.i32(query.lengthMax).i32(query.entriesMax).bytes();
+        return RemoteCall.send(reads, shard, node, MessageIds.SHARD_PAGE, question, deadlineNanos)
+                .thenApply(ReadCodec.Answer::result)
+                .thenApply(in -> new Page(ReadCodec.list(in, () -> entry(in)), ReadCodec.flag(in)));
+    }
+
+    /** Waits for a page. It asks again while the other node lacks memory. */
+    private Page ask(Query query) {
         long deadlineNanos = reads.nanos() + PAGE_NANOS_MAX;
         for (int tries = 1; ; tries++) {
             try {
-                BodyReader in = RemoteCall.send(reads, shard, node, MessageIds.SHARD_PAGE, question, deadlineNanos)
-                        .join()
-                        .result();
-                return new Page(ReadCodec.list(in, () -> entry(in)), ReadCodec.flag(in));
+                return send(query, deadlineNanos).join();
             } catch (CompletionException e) {
                 ServiceException failure = ServiceException.ofFuture(e);
                 if (failure.kind() != ServiceException.Kind.NOT_READY || reads.nanos() - deadlineNanos >= 0) {

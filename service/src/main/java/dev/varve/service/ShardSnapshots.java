@@ -86,7 +86,7 @@ final class ShardSnapshots implements StoredKeys, AutoCloseable {
     }
 
     /** An empty range may begin before the first snapshot. */
-    private synchronized ShardSnapshot with(byte[] key) {
+    synchronized ShardSnapshot with(byte[] key) {
         Map.Entry<byte[], ShardSnapshot> below = snapshots.floorEntry(key);
         return (below == null ? snapshots.firstEntry() : below).getValue();
     }

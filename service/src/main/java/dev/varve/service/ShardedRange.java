@@ -10,7 +10,6 @@ import dev.varve.storage.Order;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,9 +29,6 @@ final class ShardedRange {
     /** So many entries are passed to find out whether a page is full. The query may leave out most of them. */
     private static final int COUNTED_STEPS_MAX = 100_000;
 
-    /** Writes wait for the locks of a range, so a replica that is slower than this loses them. */
-    private static final long LOCKED_MILLIS_MAX = 2000;
-
     /** @param revision the snapshots have all writes of the page up to this commit revision */
     record Opened(ShardSnapshots snapshots, long revision) {}
 
@@ -49,6 +45,10 @@ final class ShardedRange {
     private int width;
 
     private boolean metPrepared;
+
+    /** Whether an attempt has been repeated because a shard was far ahead of its revision. */
+    private boolean metBusyShard;
+
     private int failures;
     private volatile @Nullable Attempt attempt;
 
@@ -124,17 +124,25 @@ final class ShardedRange {
         }
 
         void begin() {
-            // The revision of an idle shard is old. A watch of a busy one could not begin there any more.
-            long recent = reads.served.replica().store().revision();
-            long floor = raises ? recent : 0;
+            long floor = raises ? recentRevision() : 0;
             boolean scans = query.folders() != null;
             if (taken.isEmpty()) {
-                finish(recent);
+                finish(reads.served.replica().store().revision());
             } else if (scans || (taken.size() == 1 && !metPrepared)) {
                 openUnlocked(scans, floor);
             } else {
                 lock(floor);
             }
+        }
+
+        /**
+         * The revision of an idle shard is old, and a watch of a busy one could not begin there any more. The root
+         * follows the clock also in a quiet cluster, so it counts only as far as a shard has come.
+         */
+        private long recentRevision() {
+            return Math.min(
+                    reads.served.replica().store().revision(),
+                    reads.shards.router().answered());
         }
 
         private CompletableFuture<ShardSnapshot> open(SnapshotPart part) {
@@ -166,7 +174,7 @@ final class ShardedRange {
                 if (locks == null) {
                     fail(ServiceException.of(requireNonNull(failure)));
                 } else {
-                    reads.later(locks::close, LOCKED_MILLIS_MAX);
+                    locks.closeAfter(SnapshotPart.LOCKED_MILLIS_MAX);
                     steps.execute(() -> openLocked(locks, ranges, floor));
                 }
             });
@@ -177,28 +185,15 @@ final class ShardedRange {
             List<ShardReply.Locked> shards = locks.shards();
             long revision =
                     shards.stream().mapToLong(ShardReply.Locked::revision).reduce(floor, Math::max);
-            long deadlineNanos = reads.nanos() + TimeUnit.MILLISECONDS.toNanos(LOCKED_MILLIS_MAX);
-            ReadTerms brief = new ReadTerms(terms.consistency(), null, null, deadlineNanos);
-            List<CompletableFuture<ShardSnapshot>> parts = shards.stream()
-                    .map(shard -> {
-                        List<KeyRange> own = ShardReads.clip(ranges, shard.descriptor());
-                        return open(new SnapshotPart(reads, checked, brief, own, false, shard.revision(), revision));
-                    })
-                    .toList();
-            var _ = ShardPart.all(parts).whenComplete((_, failure) -> {
-                if (failure != null) {
-                    locks.close();
-                    failed(failure);
-                    return;
-                }
-                locks.confirm(setback -> {
-                    if (setback == null) {
-                        check(revision);
-                    } else {
-                        failed(ServiceException.of(setback.failure()), !setback.isFinal());
-                    }
-                });
-            });
+            var _ = SnapshotPart.openLocked(
+                            reads, checked, locks, shard -> ShardReads.clip(ranges, shard), revision, snapshots)
+                    .whenComplete((_, failure) -> {
+                        if (failure == null) {
+                            check(revision);
+                        } else {
+                            failed(ServiceException.ofFuture(failure), SnapshotPart.mayPass(failure, locks));
+                        }
+                    });
         }
 
         /** Goes on to further shards unless the page is full. */
@@ -255,7 +250,10 @@ final class ShardedRange {
 
         /** This node now has the users that the shards have seen, so the rights may be other ones. */
         private void finish(long revision) {
-            if (checked.isCurrent()) {
+            if (raises && !metBusyShard && revision < recentRevision()) {
+                metBusyShard = true;
+                again(0);
+            } else if (checked.isCurrent()) {
                 reads.shards.router().answered(revision);
                 result.complete(new Opened(snapshots, revision));
             } else {
@@ -264,8 +262,7 @@ final class ShardedRange {
         }
 
         private void failed(Throwable thrown) {
-            ServiceException failure = ServiceException.ofFuture(thrown);
-            failed(failure, ShardPart.isOutdated(thrown) || failure.moved() != null || failure.concernsReplica());
+            failed(ServiceException.ofFuture(thrown), SnapshotPart.mayPass(thrown, null));
         }
 
         private void failed(ServiceException failure, boolean mayPass) {

@@ -4,10 +4,11 @@ import dev.varve.commands.Consistency;
 import dev.varve.commands.collections.Buckets;
 import dev.varve.commands.collections.CountRequest;
 import dev.varve.commands.collections.ReadCosts;
-import dev.varve.commands.shards.LockSet;
-import dev.varve.commands.shards.RemoteKeys;
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Times;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.service.ShardSnapshot.Local;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;
@@ -23,7 +24,6 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,14 +33,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class SpanningKeys implements StoredKeys, AutoCloseable {
 
-    /** A replica that is further behind a head would keep the locks for longer than asking the leader does. */
+    /** A replica that is further behind a head would take longer than the other ways to the rows. */
     private static final long BEHIND_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(100);
 
-    private record Local(ShardReplica replica, Snapshot snapshot, StoredKeys keys) {}
-
     private final ShardReads reads;
-    private final ToIntFunction<byte[]> shardOf;
-    private final StoredKeys remote;
+    private final StoredKeys shown;
 
     /** The newest one is first. */
     private final List<Local> opened = new ArrayList<>(0);
@@ -48,43 +45,46 @@ final class SpanningKeys implements StoredKeys, AutoCloseable {
     /** They keep the replicas of the snapshots from being deleted. */
     private final List<Runnable> holds = new ArrayList<>(0);
 
-    /** Where the rows of a key are read; empty for the leader. */
+    /** Where the rows of a key are read; empty for another node. */
     private final Map<byte[], Optional<Local>> sources = new TreeMap<>(Arrays::compareUnsigned);
 
-    SpanningKeys(ShardReads reads, LockSet locks) {
+    /** @param shown the keys at the moment of the read */
+    SpanningKeys(ShardReads reads, StoredKeys shown) {
         this.reads = reads;
-        this.shardOf = key -> locks.lockOf(key).descriptor().id();
-        this.remote = new RemoteKeys(locks);
-    }
-
-    SpanningKeys(ShardReads reads, FetchedKeys fetched) {
-        this.reads = reads;
-        this.shardOf = key -> reads.shards.map().shardWith(key).id();
-        this.remote = fetched;
+        this.shown = shown;
     }
 
     @Override
     public @Nullable Stored key(byte[] key, int lengthMax, boolean resident) {
-        return remote.key(key, lengthMax, resident);
+        return shown.key(key, lengthMax, resident);
     }
 
     @Override
     public @Nullable Stored find(byte[] key, boolean resident) {
-        return remote.find(key, resident);
+        return shown.find(key, resident);
     }
 
     @Override
     public StoredCursor keys(KeyRange range, Order order, boolean readAhead) {
-        return remote.keys(range, order, readAhead);
+        return shown.keys(range, order, readAhead);
     }
 
-    /** See {@link RemoteKeys#scan}. */
-    StoredCursor scan(KeyRange range, Runnable reserve) {
-        return remote instanceof RemoteKeys locked ? locked.scan(range, reserve) : keys(range, Order.ASCENDING, false);
+    /** See {@link LockedKeys#scan}. */
+    boolean scan(KeyRange range, ReadCosts costs, Runnable reserve, KeyView.KeyVisitor visitor) {
+        if (shown instanceof LockedKeys locked) {
+            return locked.scan(range, costs, reserve, visitor);
+        }
+        throw new FetchedKeys.NeedsLocks();
     }
 
     long scannedBytes() {
-        return remote instanceof RemoteKeys locked ? locked.scannedBytes() : 0;
+        return shown instanceof LockedKeys locked ? locked.scannedBytes() : 0;
+    }
+
+    /** Returns the time by which fields expire; null for the present one. */
+    @Nullable
+    Times times() {
+        return shown instanceof LockedKeys locked ? locked.times : null;
     }
 
     @Override
@@ -103,12 +103,12 @@ final class SpanningKeys implements StoredKeys, AutoCloseable {
     @Nullable
     Buckets counts(CountRequest request, Tenant tenant, ReadCosts costs) {
         return source(request.generation().start())
-                .map(local -> local.replica.counts().ofSnapshot(request, local.snapshot, tenant, costs, () -> {}))
+                .map(local -> local.replica().counts().ofSnapshot(request, local.snapshot(), tenant, costs, () -> {}))
                 .orElse(null);
     }
 
     private StoredKeys withRow(byte[] rowKey) {
-        return source(rowKey).map(Local::keys).orElse(remote);
+        return source(rowKey).map(Local::keys).orElse(shown);
     }
 
     private Optional<Local> source(byte[] rowKey) {
@@ -116,17 +116,22 @@ final class SpanningKeys implements StoredKeys, AutoCloseable {
     }
 
     private Optional<Local> sourceOf(byte[] key) {
-        Stored head = remote.find(key, false);
-        ShardReplica replica = reads.serving(shardOf.applyAsInt(key), Consistency.LINEARIZABLE);
+        Stored head = shown.find(key, false);
+        Local locked = head != null && shown instanceof LockedKeys keys ? keys.local(key) : null;
+        if (locked != null) {
+            return Optional.of(locked);
+        }
+        ShardReplica replica = reads.serving(reads.shards.map().shardWith(key).id(), Consistency.LINEARIZABLE);
         if (head == null || replica == null || !reaches(replica, head.revision())) {
             return Optional.empty();
         }
         return opened.stream()
-                .filter(each -> each.replica.equals(replica) && each.snapshot.revision() >= head.revision())
+                .filter(each ->
+                        each.replica().equals(replica) && each.snapshot().revision() >= head.revision())
                 .findFirst()
                 .or(() -> open(replica))
                 .filter(local -> {
-                    Stored own = local.keys.find(key, false);
+                    Stored own = local.keys().find(key, false);
                     // The rows of a foreign key may be swept before its head is deleted.
                     return own != null
                             && own.revision() == head.revision()
@@ -150,13 +155,13 @@ final class SpanningKeys implements StoredKeys, AutoCloseable {
         }
         holds.add(hold);
         Snapshot snapshot = replica.overdue().snapshot(replica.store(), Consistency.LINEARIZABLE);
-        opened.addFirst(new Local(replica, snapshot, StoredKeys.of(snapshot)));
+        opened.addFirst(new Local(replica, snapshot));
         return Optional.of(opened.getFirst());
     }
 
     @Override
     public void close() {
-        opened.forEach(local -> local.snapshot.close());
+        opened.forEach(local -> local.snapshot().close());
         holds.forEach(Runnable::run);
     }
 }

@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Runs steps of a read on keys of any shards. It first fetches the named keys in {@link TwoRounds}, so a step sees one
  * moment, and the users that the shards knew by then. If the rounds fail for any reason, or the step needs more than
- * they have fetched, {@link LockedSteps} run this step and all later ones. One thread at a time.
+ * they have fetched, {@link LockedSteps} run this step and all later ones. No step runs while a key is locked. One
+ * thread at a time.
  */
 final class SpanningSteps {
 

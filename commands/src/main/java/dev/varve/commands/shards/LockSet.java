@@ -78,6 +78,11 @@ public final class LockSet implements AutoCloseable {
             return ShardRequest.NEVER;
         }
 
+        /** Called while the attempt waits behind a long run. Returns true to end the attempt, and so its locks. */
+        default boolean givesWay() {
+            return false;
+        }
+
         /** The work for which the attempt waits has advanced so long ago. */
         default void advanced(int idleMillis) {}
     }
@@ -350,9 +355,14 @@ public final class LockSet implements AutoCloseable {
         }
         Part part = parts.get(index);
         call(part, new ShardRequest.Lock(attempt, tenant, part.keys, part.ranges, true), reply -> {
-            if (reply instanceof ShardReply.Waiting) {
+            if (reply instanceof ShardReply.Waiting waiting) {
                 noteProgress(reply);
-                lockInOrder(index, home, done);
+                if (waiting.idleMillis() < RENEW_MILLIS && owner.givesWay()) {
+                    String reason = "a long script or write uses the keys in shard " + part.shard;
+                    done.accept(note(Setback.of(Setback.Next.PAUSE, reason)));
+                } else {
+                    lockInOrder(index, home, done);
+                }
             } else if (isLocked(part, part.shown, reply)) {
                 lockInOrder(index + 1, home, done);
             } else {
@@ -424,6 +434,13 @@ public final class LockSet implements AutoCloseable {
     synchronized @Nullable Optional<Stored> shown(byte[] key) {
         Shown known = shown.get(key);
         return known == null ? null : Optional.ofNullable(known.stored);
+    }
+
+    /** Returns the locked keys as their locks have shown them, with null for absent ones. Ranges show no keys. */
+    public synchronized NavigableMap<byte[], @Nullable Stored> shown() {
+        NavigableMap<byte[], @Nullable Stored> all = new TreeMap<>(Arrays::compareUnsigned);
+        shown.forEach((key, known) -> all.put(key, known.stored));
+        return all;
     }
 
     /** Returns whether the lock of a key has shown an indexed deadline. */
@@ -625,6 +642,12 @@ public final class LockSet implements AutoCloseable {
                     : new ShardRequest.Unlock(attempt, null);
         }
         parts.forEach(part -> tell(part, last));
+    }
+
+    /** Closes the set after a delay, unless it has ended by then. */
+    public void closeAfter(long millis) {
+        AtomicReference<@Nullable LockSet> set = open;
+        calls.later(() -> Optional.ofNullable(set.get()).ifPresent(LockSet::close), millis);
     }
 
     /** A call to a silent node keeps this set in memory, while the command makes further attempts. */

@@ -9,10 +9,15 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes locks for the reads of one node. A read locks its keys, reads them through {@link RemoteKeys} or from replicas,
- * and counts only if {@link LockSet#confirm} succeeds afterwards. Thread-safe.
+ * Takes locks for the reads of one node. A read locks its keys and opens snapshots. These count only if
+ * {@link LockSet#confirm} succeeds afterwards. Thread-safe.
  */
 public final class ReadLocks {
+
+    /** Writers queue behind a read that waits. So it waits only this long for a script, and then steps aside. */
+    private static final long PATIENCE_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
+
+    private static final long ASIDE_MILLIS = 1000;
 
     /** Receives the locks, which it must confirm or close, or else why there are none. It must not block. */
     @FunctionalInterface
@@ -41,6 +46,15 @@ public final class ReadLocks {
         new Read(tenant, keys, ranges, deadlineNanos, callback).attempt();
     }
 
+    /** Returns a set without locks, through which {@link RemoteKeys} can scan. It need not be closed. */
+    public LockSet none(Tenant tenant) {
+        return new LockSet(calls, nextId(), tenant, limit, () -> false);
+    }
+
+    private AttemptId nextId() {
+        return new AttemptId(AttemptId.READ, session, attempts.incrementAndGet());
+    }
+
     private final class Read implements LockSet.Owner {
         private final Tenant tenant;
         private final List<byte[]> keys;
@@ -48,6 +62,8 @@ public final class ReadLocks {
         private final long deadlineNanos;
         private final Callback callback;
         private int tries;
+        private long beginNanos;
+        private boolean gaveWay;
 
         Read(Tenant tenant, List<byte[]> keys, List<KeyRange> ranges, long deadlineNanos, Callback callback) {
             this.tenant = tenant;
@@ -62,17 +78,24 @@ public final class ReadLocks {
             return calls.nanos() - deadlineNanos > 0;
         }
 
+        @Override
+        public boolean givesWay() {
+            gaveWay = calls.nanos() - beginNanos > PATIENCE_NANOS;
+            return gaveWay;
+        }
+
         void attempt() {
             tries++;
-            AttemptId id = new AttemptId(AttemptId.READ, session, attempts.incrementAndGet());
-            LockSet locks = new LockSet(calls, id, tenant, limit, this);
+            beginNanos = calls.nanos();
+            gaveWay = false;
+            LockSet locks = new LockSet(calls, nextId(), tenant, limit, this);
             locks.lock(keys, ranges, setback -> {
                 if (setback == null) {
                     callback.locked(locks, null);
                     return;
                 }
                 locks.close();
-                long pauseMillis = setback.pauseMillis(tries);
+                long pauseMillis = gaveWay ? ASIDE_MILLIS : setback.pauseMillis(tries);
                 if (setback.isFinal()
                         || calls.nanos() + TimeUnit.MILLISECONDS.toNanos(pauseMillis) - deadlineNanos > 0) {
                     callback.locked(null, setback.failure());

@@ -176,6 +176,9 @@ public final class RaftProposer implements Proposer {
         /** The limit for the settled revision after this write. */
         private long settledLimit;
 
+        /** Whether this is a raise to a floor. */
+        private boolean stopsAtFloor;
+
         Write(ByteBuffer frames, @Nullable WriteParts parts, WriteCallback callback) {
             this.frames = frames;
             this.parts = parts;
@@ -278,7 +281,9 @@ public final class RaftProposer implements Proposer {
     public PreparedWrite raise(long newFloor, WriteCallback callback) {
         return () -> {
             exceed(newFloor);
-            submit(new Write(ByteBuffer.allocate(0), null, callback));
+            Write raise = new Write(ByteBuffer.allocate(0), null, callback);
+            raise.stopsAtFloor = newFloor > 0;
+            submit(raise);
         };
     }
 
@@ -370,6 +375,16 @@ public final class RaftProposer implements Proposer {
         @Override
         public long floor() {
             return floor.get();
+        }
+
+        @Override
+        public boolean followsClock() {
+            for (int i = 0; i < writes.size(); i++) {
+                if (!writes.get(i).stopsAtFloor) {
+                    return true;
+                }
+            }
+            return writes.isEmpty();
         }
 
         @Override

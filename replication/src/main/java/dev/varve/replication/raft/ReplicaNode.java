@@ -163,6 +163,11 @@ public final class ReplicaNode implements AutoCloseable {
             return 0;
         }
 
+        /** Returns false if the revision is to reach only the floor, not the clock. Called within {@link #propose}. */
+        default boolean followsClock() {
+            return true;
+        }
+
         /** Returns the entry's {@link RevisionFrame#settledLimit()}. Called within {@link #propose}. */
         default long settledLimit() {
             return RevisionFrame.SETTLES_NOTHING;
@@ -498,7 +503,8 @@ public final class ReplicaNode implements AutoCloseable {
             }
             long floor = callback.floor();
             RevisionFrame stamp = part == WriteParts.NONE && (floor > 0 || state.isSharded())
-                    ? new RevisionFrame(Math.max(time, floor + 1), callback.settledLimit())
+                    ? new RevisionFrame(
+                            Math.max(callback.followsClock() ? time : 0, floor + 1), callback.settledLimit())
                     : null;
             node.apply(new Task(RaftEntries.data(time, stamp, writes, jump.payload()), proposal, term));
         } catch (IllegalStateException e) {

@@ -149,6 +149,24 @@ class RaftProposerTest {
     }
 
     @Test
+    void onlyAnEntryOfRaisesToFloorsLeavesTheClockAlone() {
+        List<Boolean> followsClock = new ArrayList<>();
+        for (long floor : new long[] {900, 0}) {
+            proposer.raise(floor, (_, _) -> {}).submit();
+            followsClock.add(entries.getLast().followsClock());
+            entries.getLast().applied(901);
+        }
+        write("first");
+        proposer.raise(900, (_, _) -> {}).submit();
+        write("second");
+        entries.getLast().applied(901);
+
+        assertThat(followsClock).containsExactly(false, true);
+        assertThat(sizes).containsExactly(0, 0, 1, 1);
+        assertThat(entries.getLast().followsClock()).isTrue();
+    }
+
+    @Test
     void aFinishSettlesNothingBeforeItsOwnEntry() {
         long[] oldestPrepare = {40};
         proposer.settleUpTo(() -> oldestPrepare[0]);

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A user who may monitor and read everything sends every request to a follower. None makes the log grow. */
+/** A user who may monitor and read everything sends every request to a follower. None makes a log grow. */
 @Tag("proof")
 class ReadersTest {
 
@@ -25,7 +25,7 @@ class ReadersTest {
     @Test
     void aUserWhoMayWriteNothingCausesNoWrite(@TempDir Path directory) throws IOException {
         try (Nodes nodes = new Nodes(directory)) {
-            String follower = nodes.start(List.of()).getLast();
+            String follower = nodes.start(List.of("app/l", "b")).getLast();
             try (Wire root = nodes.connect(follower, false, null)) {
                 root.http("PUT /v1/users/reader", "{\"rights\":[{\"read\":\"\"},{\"monitor\":true}]}", null);
                 String secret = root.http("POST /v1/users/reader/secrets", "", null)
