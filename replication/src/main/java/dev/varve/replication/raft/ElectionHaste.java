@@ -1,10 +1,9 @@
 package dev.varve.replication.raft;
 
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.IntConsumer;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 
 /**
- * Sets how long a follower waits for its leader, and a candidate for votes. JRaft adds a random delay against split
+ * Decides how long a follower waits for its leader, and a candidate for votes. JRaft adds a random delay against split
  * votes. Thread-safe.
  *
  * <ul>
@@ -12,8 +11,9 @@ import java.util.function.IntConsumer;
  * <li>A short time after the leader's connection has ended. Then the leader has usually died or is cut off. If it is
  *     alive, its next heartbeat restores the usual time. The other nodes receive its heartbeats and do not vote against
  *     it (pre-vote).
- * <li>A long time after several elections in a row without a winner. A vote takes four syncs. If they take longer than
- *     a candidate waits, and the vote is needed, every candidate gives up just before it is elected.
+ * <li>At least three times as long as this node took to save its vote for itself. The voters must save theirs, and
+ *     their disks are usually as slow. Otherwise every candidate would give up just before it is elected.
+ * <li>Twice as long after each election without a winner, since a voter's disk may be slower still.
  * </ul>
  */
 final class ElectionHaste {
@@ -21,30 +21,40 @@ final class ElectionHaste {
     /** Two heartbeats of a leader that opens another connection. */
     private static final int SHORT_MILLIS = 100;
 
-    private static final int LONG_FACTOR = 10;
+    /** With the default timeout this allows 32 s, which is enough for syncs of several seconds. */
+    private static final int DOUBLINGS_MAX = 6;
 
-    /** Losing this many elections in a row to other candidates is normal. */
-    private static final int LOST_ELECTIONS = 3;
+    /** A voter may have to finish a sync of its log, and to save the term before the vote. */
+    private static final int SAVES = 3;
 
     private final int usualMillis;
-    private final IntConsumer setMillis;
-    private final AtomicReference<Pace> pace = new AtomicReference<>(Pace.USUAL);
+    private final Runnable changed;
 
-    /** The last term in which there was a leader. */
-    private volatile long ledTerm;
+    @GuardedBy("this")
+    private boolean hasty;
 
-    private enum Pace {
-        HASTY,
-        USUAL,
-        PATIENT
-    }
+    /** The elections since there was a leader. All but the last one have failed. */
+    @GuardedBy("this")
+    private int elections;
+
+    @GuardedBy("this")
+    private long seenTerm;
+
+    /** How long this node's last vote for itself took, or 0 if there has been a leader since. */
+    @GuardedBy("this")
+    private long saveMillis;
+
+    private volatile int millis;
 
     /**
-     * @param setMillis sets the time that the node waits; must not run under a lock of JRaft, and ensures that itself
+     * @param term the node's term at its start
+     * @param changed run when {@link #millis} has changed; must not block
      */
-    ElectionHaste(int usualMillis, IntConsumer setMillis) {
+    ElectionHaste(int usualMillis, long term, Runnable changed) {
         this.usualMillis = usualMillis;
-        this.setMillis = setMillis;
+        this.seenTerm = term;
+        this.changed = changed;
+        this.millis = usualMillis;
     }
 
     /** Returns the shortest time that a follower ever waits. {@link ReadLease} depends on it. */
@@ -52,42 +62,67 @@ final class ElectionHaste {
         return Math.min(usualMillis, SHORT_MILLIS);
     }
 
+    /** Returns the time to wait now. */
+    int millis() {
+        return millis;
+    }
+
     /**
      * Reports that the leader's connection has ended. Returns true if the caller must call {@link #calm} after a while.
      */
-    boolean leaderGone() {
-        if (usualMillis <= SHORT_MILLIS || !pace.compareAndSet(Pace.USUAL, Pace.HASTY)) {
+    synchronized boolean leaderGone() {
+        if (usualMillis <= SHORT_MILLIS || hasty) {
             return false;
         }
-        setMillis.accept(SHORT_MILLIS);
+        hasty = true;
+        update();
         return true;
     }
 
-    /** Restores the usual time. Called some time after the leader's connection has ended. */
-    void calm() {
-        if (pace.compareAndSet(Pace.HASTY, Pace.USUAL)) {
-            setMillis.accept(usualMillis);
-        }
+    /** Ends the short time. Called some time after the leader's connection has ended. */
+    synchronized void calm() {
+        hasty = false;
+        update();
+    }
+
+    /** Reports how long this node took to save its vote for itself. */
+    synchronized void stood(long newSaveMillis) {
+        saveMillis = newSaveMillis;
+        update();
     }
 
     /** Reports that there is a leader. */
-    void led() {
-        if (pace.getAndSet(Pace.USUAL) != Pace.USUAL) {
-            setMillis.accept(usualMillis);
-        }
+    synchronized void led() {
+        elections = 0;
+        saveMillis = 0;
+        calm();
     }
 
     /**
-     * Checks the elections. Called periodically.
+     * Checks the elections. Called periodically. A new term counts as one election, however far the term has jumped:
+     * this node may have been away while the others had leaders.
      *
      * @param hasLeader whether there is a leader
      * @param term the newest term that this node knows
      */
-    void look(boolean hasLeader, long term) {
-        if (hasLeader || ledTerm == 0) {
-            ledTerm = term;
-        } else if (term - ledTerm > LOST_ELECTIONS && pace.getAndSet(Pace.PATIENT) != Pace.PATIENT) {
-            setMillis.accept(LONG_FACTOR * usualMillis);
+    synchronized void look(boolean hasLeader, long term) {
+        if (hasLeader) {
+            elections = 0;
+            saveMillis = 0;
+        } else if (term > seenTerm && elections <= DOUBLINGS_MAX) {
+            elections++;
+        }
+        seenTerm = Math.max(seenTerm, term);
+        update();
+    }
+
+    @GuardedBy("this")
+    private void update() {
+        int least = elections > 1 ? usualMillis << (elections - 1) : hasty ? SHORT_MILLIS : usualMillis;
+        int next = Math.clamp(SAVES * saveMillis, least, usualMillis << DOUBLINGS_MAX);
+        if (next != millis) {
+            millis = next;
+            changed.run();
         }
     }
 }

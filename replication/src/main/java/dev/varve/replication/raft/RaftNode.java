@@ -20,7 +20,9 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import com.alipay.sofa.jraft.rpc.RpcResponseClosure;
 import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
 import com.alipay.sofa.jraft.storage.LogManager;
+import com.alipay.sofa.jraft.storage.RaftMetaStorage;
 import com.alipay.sofa.jraft.storage.impl.LogManagerImpl;
+import com.alipay.sofa.jraft.util.RepeatedTimer;
 import com.alipay.sofa.jraft.util.RpcFactoryHelper;
 import com.alipay.sofa.jraft.util.SegmentList;
 import com.alipay.sofa.jraft.util.ThreadId;
@@ -34,6 +36,7 @@ import java.lang.reflect.Method;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -53,7 +56,8 @@ import org.jspecify.annotations.Nullable;
  * <p>{@link #watchElectionTimer} cures the first two cases, and {@link #handlePreVoteRequest} the third. Neither skips
  * the pre-vote, so a node that is cut off still cannot depose a leader. {@link #restoreReplicators} corrects a leader
  * that forgets members. {@link #transferLeadershipTo} applies the entries in flight before a transfer.
- * {@link #handleReadIndexRequest} keeps reads linearizable while the voters change. Thread-safe.
+ * {@link #handleReadIndexRequest} keeps reads linearizable while the voters change.
+ * {@link #handleRequestVoteRequest} halves the syncs of a vote. Thread-safe.
  */
 final class RaftNode extends NodeImpl {
 
@@ -79,8 +83,18 @@ final class RaftNode extends NodeImpl {
     /** Nor the newest members in its log, with the old ones of a joint consensus. */
     private static final Field MEMBERS = field(NodeImpl.class, "conf");
 
+    /** Nor can the time be changed that a candidate waits for votes. */
+    private static final Field VOTE_TIMER = field(NodeImpl.class, "voteTimer");
+
+    /** Nor can a node enter a term and vote in one step. */
+    private static final Field VOTE_STORAGE = field(NodeImpl.class, "metaStorage");
+
+    private static final Field VOTED_FOR = field(NodeImpl.class, "votedId");
+
     private final EntryMemory.Part memory;
     private final ReadLease lease;
+    private final ElectionHaste haste;
+    private final ReplicaOptions usual;
     private final Log log;
     private final VoteFile vote;
     private final Ticker ticker;
@@ -95,8 +109,12 @@ final class RaftNode extends NodeImpl {
             VoteFile vote,
             Ticker ticker,
             EntryMemory.Part memory,
-            ReadLease lease) {
+            ReadLease lease,
+            ElectionHaste haste,
+            ReplicaOptions usual) {
         super(group, self);
+        this.haste = haste;
+        this.usual = usual;
         this.lease = lease;
         this.memory = memory;
         this.log = log;
@@ -292,6 +310,74 @@ final class RaftNode extends NodeImpl {
         } finally {
             writeLock.unlock();
         }
+    }
+
+    /**
+     * Sets the timers of follower and candidate. The time is read under the lock of the node, so the newest one wins
+     * if calls overtake each other. May wait for that lock.
+     */
+    void setTimers() {
+        writeLock.lock();
+        try {
+            int millis = haste.millis();
+            // Slow votes also need more time between two candidates.
+            int spread = Math.max(usual.electionSpreadMillis(), (millis - usual.electionMillis()) / 2);
+            getRaftOptions().setMaxElectionDelayMs(spread);
+            resetElectionTimeoutMs(millis);
+            RepeatedTimer candidate = (RepeatedTimer) read(VOTE_TIMER, this);
+            int candidateMillis = Math.max(millis, usual.electionMillis());
+            if (candidate.getTimeoutMs() != candidateMillis) {
+                candidate.reset(candidateMillis);
+            }
+        } finally {
+            writeLock.unlock();
+        }
+    }
+
+    /**
+     * Saves a candidate's own vote, and returns whether that succeeded. The wait for the other votes begins afterwards,
+     * and its length depends on this save. JRaft holds the lock of the node, and asks the voters next.
+     */
+    boolean voteForItself(BooleanSupplier save) {
+        RepeatedTimer timer = (RepeatedTimer) read(VOTE_TIMER, this);
+        timer.stop();
+        long begin = ticker.nanos();
+        boolean saved = save.getAsBoolean();
+        if (getNodeState() == State.STATE_CANDIDATE) {
+            haste.stood(TimeUnit.NANOSECONDS.toMillis(ticker.nanos() - begin));
+            setTimers();
+            timer.restart();
+        }
+        return saved;
+    }
+
+    /**
+     * Saves a new term and the vote in it together; JRaft would save one after the other. The election timer restarts
+     * only afterwards, so a voter with a slow disk does not stand against its own candidate. JRaft then finds the vote
+     * and answers. It also handles all other requests.
+     */
+    @Override
+    public Message handleRequestVoteRequest(RequestVoteRequest request) {
+        PeerId candidate = PeerId.parsePeer(request.getServerId());
+        LogId candidateLog = new LogId(request.getLastLogIndex(), request.getLastLogTerm());
+        writeLock.lock();
+        try {
+            if (candidate != null
+                    && getNodeState().isActive()
+                    && request.getTerm() > vote.term()
+                    && candidateLog.compareTo(logManager().getLastLogId(false)) >= 0
+                    && ((RaftMetaStorage) read(VOTE_STORAGE, this)).setTermAndVotedFor(request.getTerm(), candidate)) {
+                STEP_DOWN.invoke(
+                        this, request.getTerm(), new Status(RaftError.EHIGHERTERMRESPONSE, "Voted in a newer term."));
+                VOTED_FOR.set(this, candidate);
+                quietSinceNanos = ticker.nanos();
+            }
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException("cannot vote", e);
+        } finally {
+            writeLock.unlock();
+        }
+        return super.handleRequestVoteRequest(request);
     }
 
     /** Asks for pre-votes now, if this node is a follower without a leader. May wait for the lock and for the disk. */

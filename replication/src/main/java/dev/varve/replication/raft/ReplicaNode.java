@@ -217,6 +217,7 @@ public final class ReplicaNode implements AutoCloseable {
                 state.lastCheckpoint().appliedIndex(),
                 state.resources().shared(LogRetention.Logs.class, LogRetention.Logs::new));
         ReadLease lease = new ReadLease(ElectionHaste.leastMillis(options.electionMillis()), environment.ticker());
+        this.haste = new ElectionHaste(options.electionMillis(), vote.term(), this::setTimers);
         this.node = new RaftNode(
                 RaftSettings.group(options.identity().cluster(), transport.shard()),
                 self,
@@ -224,7 +225,9 @@ public final class ReplicaNode implements AutoCloseable {
                 vote,
                 environment.ticker(),
                 memory,
-                lease);
+                lease,
+                haste,
+                options);
         this.truncation = new LogTruncation(node, state, storage, retention, this::onPool, transport);
         this.leader = new KnownLeader(
                 () -> node.getLeaderId() != null,
@@ -232,7 +235,6 @@ public final class ReplicaNode implements AutoCloseable {
         this.applier = new ReplicaStateMachine(store, storage, members, leader, new Events());
         this.notices = new CommitNotices(() -> state.log().state().lastIndex(), node::followers);
         this.changes = new GroupChanges(node, state.log());
-        this.haste = new ElectionHaste(options.electionMillis(), this::setElectionMillis);
         this.reads = new ReadIndex(node, this::leadingTerm, lease, environment.ticker());
     }
 
@@ -344,15 +346,9 @@ public final class ReplicaNode implements AutoCloseable {
         }
     }
 
-    private void setElectionMillis(int millis) {
+    private void setTimers() {
         if (!closed.get()) {
-            onPool(() -> {
-                // A candidate waits for the initial election time plus the delay.
-                node.getRaftOptions()
-                        .setMaxElectionDelayMs(
-                                Math.max(options.electionSpreadMillis(), millis - options.electionMillis()));
-                node.resetElectionTimeoutMs(millis);
-            });
+            onPool(node::setTimers);
         }
     }
 

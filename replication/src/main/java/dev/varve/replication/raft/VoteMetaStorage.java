@@ -1,6 +1,5 @@
 package dev.varve.replication.raft;
 
-import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.entity.EnumOutter.ErrorType;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.error.RaftError;
@@ -22,7 +21,7 @@ final class VoteMetaStorage implements RaftMetaStorage {
     private static final Logger logger = LoggerFactory.getLogger(VoteMetaStorage.class);
 
     private final VoteFile file;
-    private @Nullable NodeImpl node;
+    private @Nullable RaftNode node;
 
     VoteMetaStorage(VoteFile file) {
         this.file = file;
@@ -30,7 +29,7 @@ final class VoteMetaStorage implements RaftMetaStorage {
 
     @Override
     public boolean init(RaftMetaStorageOptions options) {
-        node = options.getNode();
+        node = (RaftNode) options.getNode();
         return true;
     }
 
@@ -62,9 +61,13 @@ final class VoteMetaStorage implements RaftMetaStorage {
         return save(file.term(), name(candidate));
     }
 
+    /** Saves nothing if JRaft enters a term that {@link RaftNode} has just saved together with its vote. */
     @Override
     public boolean setTermAndVotedFor(long term, PeerId candidate) {
-        return save(term, name(candidate));
+        if (node != null && candidate.equals(node.getServerId())) {
+            return node.voteForItself(() -> save(term, name(candidate)));
+        }
+        return (candidate.isEmpty() && term == file.term()) || save(term, name(candidate));
     }
 
     private static @Nullable String name(PeerId candidate) {

@@ -133,8 +133,8 @@ class SlowDiskTest {
     }
 
     /**
-     * A vote takes four syncs, longer than a candidate usually waits, and without the third node nobody is elected but
-     * by both. Five or six elections are usual. Candidates that never wait longer need dozens, and win only by luck.
+     * A vote takes two syncs, longer than a candidate usually waits, and without the third node nobody is elected but
+     * by both. A few elections are usual. Candidates that never wait longer need dozens, and win only by luck.
      */
     @Test
     @Tag("proof")

@@ -3,6 +3,9 @@ package dev.varve.replication.raft;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.alipay.sofa.jraft.NodeManager;
+import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.replication.transport.TransportIdentity;
 import dev.varve.replication.transport.TransportOptions;
@@ -334,6 +337,42 @@ final class Cluster implements Closeable {
             }
         });
         return revision;
+    }
+
+    /** The future returns whether the member was admitted. */
+    static CompletableFuture<Boolean> admit(Member leader, Member joiner, boolean votes) {
+        CompletableFuture<Boolean> admitted = new CompletableFuture<>();
+        leader.node()
+                .changes()
+                .admit(joiner.memberId(), votes, () -> false, () -> {}, trouble -> admitted.complete(trouble == null));
+        return admitted;
+    }
+
+    /** Waits until some leader has admitted a member. */
+    void takeIn(Member joiner, boolean votes) throws Exception {
+        Eventually.until(
+                joiner.name() + " is admitted",
+                () -> admit(leader(), joiner, votes).get());
+    }
+
+    /** Returns the Raft node of a running member. */
+    RaftNode raftNode(Member member) {
+        return (RaftNode) NodeManager.getInstance().get(name, RaftSettings.peer(member.memberId()));
+    }
+
+    /** Asks a member for its vote, on this thread. The candidate's log has one entry, of the given term. */
+    boolean grantsVote(Member asked, String candidate, long term, long lastLogTerm) {
+        RequestVoteRequest request = RequestVoteRequest.newBuilder()
+                .setPreVote(false)
+                .setGroupId(name)
+                .setServerId(candidate)
+                .setPeerId(asked.memberId())
+                .setTerm(term)
+                .setLastLogIndex(1)
+                .setLastLogTerm(lastLogTerm)
+                .build();
+        return raftNode(asked).handleRequestVoteRequest(request) instanceof RequestVoteResponse answer
+                && answer.getGranted();
     }
 
     /** Waits for a leader that takes proposals. */

@@ -9,12 +9,19 @@ import org.junit.jupiter.api.Test;
 class ElectionHasteTest {
 
     private final List<Integer> set = new ArrayList<>();
-    private final ElectionHaste haste = new ElectionHaste(500, set::add);
+    private final ElectionHaste haste = new ElectionHaste(500, 7, this::changed);
+
+    private void changed() {
+        set.add(haste.millis());
+    }
 
     @Test
     void theTimeIsShortFromTheEndOfTheConnectionUntilThereIsALeader() {
         assertThat(haste.leaderGone()).isTrue();
         assertThat(haste.leaderGone()).as("again").isFalse();
+        haste.look(true, 7);
+        haste.look(false, 8);
+        assertThat(set).containsExactly(100);
         haste.calm();
         haste.calm();
 
@@ -23,24 +30,50 @@ class ElectionHasteTest {
     }
 
     @Test
-    void theTimeIsLongAfterElectionsThatNobodyHasWon() {
-        haste.look(true, 7);
-        for (int term = 8; term <= 10; term++) {
+    void theTimeDoublesAfterEachElectionThatNobodyHasWonUpToALimit() {
+        haste.look(false, 8);
+        haste.look(false, 8);
+        assertThat(set).as("during the first election").isEmpty();
+        for (int term = 9; term < 100; term++) {
             haste.look(false, term);
+            haste.calm();
         }
+        haste.led();
+        haste.led();
+
+        assertThat(set).containsExactly(1000, 2000, 4000, 8000, 16_000, 32_000, 500);
+    }
+
+    @Test
+    void aLeaderThatWasReportedDuringACheckEndsTheLongTimeAtTheNextCheck() {
+        haste.look(false, 8);
+        haste.look(false, 9);
+        haste.look(true, 9);
+
+        assertThat(set).containsExactly(1000, 500);
+    }
+
+    @Test
+    void aCandidateWaitsThreeTimesAsLongAsItsOwnVoteTookUpToTheLimit() {
+        haste.stood(10);
+        assertThat(set).as("with a sound disk").isEmpty();
+        haste.stood(2000);
+        haste.stood(Integer.MAX_VALUE);
+        haste.led();
+
+        assertThat(set).containsExactly(6000, 32_000, 500);
+    }
+
+    @Test
+    void termsThatANodeHasMissedAreNoFailures() {
+        haste.look(false, 1L << 32);
+
         assertThat(set).isEmpty();
-        haste.look(false, 11);
-        haste.look(false, 12);
-        haste.calm();
-        assertThat(set).containsExactly(5000);
-        haste.led();
-        haste.led();
-        assertThat(set).containsExactly(5000, 500);
     }
 
     @Test
     void aTimeThatIsShortAnywayStays() {
-        assertThat(new ElectionHaste(100, set::add).leaderGone()).isFalse();
+        assertThat(new ElectionHaste(100, 7, this::changed).leaderGone()).isFalse();
         assertThat(set).isEmpty();
     }
 }

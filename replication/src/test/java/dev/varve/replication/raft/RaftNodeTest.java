@@ -3,7 +3,6 @@ package dev.varve.replication.raft;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.alipay.sofa.jraft.NodeManager;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import dev.varve.testkit.CrashMode;
@@ -60,7 +59,7 @@ class RaftNodeTest {
             cluster.start(joiner);
 
             try (Pause pause = new Pause(fault == Fault.FOUNDER_PAUSES ? founder : joiner, sync, "")) {
-                CompletableFuture<Boolean> admitted = admit(founder, joiner, true);
+                CompletableFuture<Boolean> admitted = Cluster.admit(founder, joiner, true);
                 Eventually.until("the sync is reached", () -> pause.isReached() || admitted.isDone());
                 if (!pause.isReached()) {
                     return !admitted.get(); // On a busy machine an admission may fail by itself.
@@ -77,7 +76,7 @@ class RaftNodeTest {
                 }
             }
 
-            takeIn(cluster, joiner, true);
+            cluster.takeIn(joiner, true);
             write(cluster);
             cluster.awaitSame();
             return true;
@@ -94,7 +93,7 @@ class RaftNodeTest {
             for (int loss = 0; loss < 2; loss++) {
                 try (Pause pause = new Pause(joiner, 1, "LogManager")) {
                     Eventually.until("the new member stores entries", () -> {
-                        var _ = admit(founder, joiner, true);
+                        var _ = Cluster.admit(founder, joiner, true);
                         return pause.isReached();
                     });
                     cutPower(cluster, joiner, pause);
@@ -116,13 +115,13 @@ class RaftNodeTest {
             Cluster.Member promoted = cluster.member("b");
             cluster.start(promoted);
             cluster.start(cluster.member("c"));
-            takeIn(cluster, cluster.member("c"), true);
-            takeIn(cluster, promoted, false);
+            cluster.takeIn(cluster.member("c"), true);
+            cluster.takeIn(promoted, false);
             write(cluster);
             cluster.awaitSame();
             cluster.crash(promoted, SimulatedFileSystem::killed);
             cluster.start(promoted);
-            takeIn(cluster, promoted, true);
+            cluster.takeIn(promoted, true);
 
             Cluster.Member leader = cluster.leader();
             Cluster.Member behind = cluster.member(leader.name().equals("c") ? "a" : "c");
@@ -159,7 +158,7 @@ class RaftNodeTest {
     void aLeaderWaitsTwoElectionTimeoutsForItsMajority() throws Exception {
         try (Cluster cluster = new Cluster("patient", Cluster.CALM_MILLIS)) {
             Cluster.Member follower = foundPair(cluster);
-            RaftNode leader = raftNode(cluster, cluster.leader());
+            RaftNode leader = cluster.raftNode(cluster.leader());
             long begin = System.nanoTime();
             write(cluster);
             cluster.crash(follower, SimulatedFileSystem::killed);
@@ -179,7 +178,7 @@ class RaftNodeTest {
             cluster.crash(follower, SimulatedFileSystem::killed);
 
             Eventually.until("the pre-vote is granted", () -> grantsPreVote(cluster, leader, candidate, 1000));
-            assertThat(raftNode(cluster, leader).isLeader()).isFalse();
+            assertThat(cluster.raftNode(leader).isLeader()).isFalse();
         }
     }
 
@@ -268,12 +267,8 @@ class RaftNodeTest {
         found(cluster);
         Cluster.Member follower = cluster.member("b");
         cluster.start(follower);
-        takeIn(cluster, follower, true);
+        cluster.takeIn(follower, true);
         return follower;
-    }
-
-    private static RaftNode raftNode(Cluster cluster, Cluster.Member member) {
-        return (RaftNode) NodeManager.getInstance().get(cluster.name(), RaftSettings.peer(member.memberId()));
     }
 
     private static boolean grantsPreVote(Cluster cluster, Cluster.Member asked, long lastLogTerm) {
@@ -290,7 +285,7 @@ class RaftNodeTest {
                 .setLastLogIndex(1)
                 .setLastLogTerm(lastLogTerm)
                 .build();
-        return ((RequestVoteResponse) raftNode(cluster, asked).handlePreVoteRequest(request)).getGranted();
+        return ((RequestVoteResponse) cluster.raftNode(asked).handlePreVoteRequest(request)).getGranted();
     }
 
     /** Holds the syncs of a machine from a certain one on, until it is closed. */
@@ -344,21 +339,6 @@ class RaftNodeTest {
 
     private static boolean leads(Cluster.Member member) {
         return member.node().changes().members() != null;
-    }
-
-    /** The future returns whether the member was admitted. */
-    private static CompletableFuture<Boolean> admit(Cluster.Member leader, Cluster.Member joiner, boolean votes) {
-        CompletableFuture<Boolean> admitted = new CompletableFuture<>();
-        leader.node()
-                .changes()
-                .admit(joiner.memberId(), votes, () -> false, () -> {}, trouble -> admitted.complete(trouble == null));
-        return admitted;
-    }
-
-    private static void takeIn(Cluster cluster, Cluster.Member joiner, boolean votes) throws Exception {
-        Eventually.until(
-                joiner.name() + " is admitted",
-                () -> admit(cluster.leader(), joiner, votes).get());
     }
 
     private static CompletableFuture<Long> put(Cluster.Member leader) {

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.alipay.sofa.jraft.Node;
 import com.alipay.sofa.jraft.NodeManager;
-import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.util.ByteBufferCollector;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.FileKind;
@@ -268,42 +267,37 @@ class ReplicaNodeTest {
         Eventually.until("none does", () -> !aVoteWaits());
     }
 
-    /**
-     * A node votes only when the end of its log is durable. Here the others have elected a leader by then. While the
-     * vote is stored, no message of that leader arrives.
-     */
+    /** A request for a vote may arrive after the winner's first message. JRaft then forgets the leader. */
     @Test
     void aNodeThatVotesLateDoesNotForgetTheLeader() throws Exception {
         Cluster.Member before = foundWith("before");
         Cluster.Member late = followers(before).getFirst();
-        String next = followers(before).getLast().name();
-        Node raft = NodeManager.getInstance().get(cluster.name(), RaftSettings.peer(late.memberId()));
-        CountDownLatch logged = new CountDownLatch(1);
+        Cluster.Member next = followers(before).getLast();
+        cluster.crash(late, SimulatedFileSystem::killed);
+        assertThat(before.node().changes().transfer(next.name())).isNull();
+        Eventually.until("the next one leads", () -> next.node().leadingTerm() != 0);
+        cluster.start(late);
+        Eventually.until("it is heard", () -> next.name().equals(late.node().leader()));
         CountDownLatch votes = new CountDownLatch(1);
         CountDownLatch checked = new CountDownLatch(1);
+        Thread voter = new Thread(
+                () -> cluster.grantsVote(late, next.memberId(), next.node().leadingTerm(), 1000));
         late.beforeSyncs(() -> {
-            if (!Thread.currentThread().getName().startsWith(VOTERS)) {
-                Cluster.await(logged);
-            } else if (logged.getCount() == 0) {
+            if (Thread.currentThread().equals(voter)) {
                 votes.countDown();
                 Cluster.await(checked);
             }
         });
-        put(before, "k", "v");
-        assertThat(before.node().changes().transfer(next)).isNull();
-        Eventually.until("the next leader is heard", () -> {
-            PeerId leader = raft.getLeaderId();
-            return leader != null && leader.getIp().equals(next);
-        });
 
-        logged.countDown();
+        voter.start();
         try {
             assertThat(votes.await(30, TimeUnit.SECONDS)).isTrue();
             Eventually.until(
                     "the late node knows the leader",
-                    () -> next.equals(late.node().leader()));
+                    () -> next.name().equals(late.node().leader()));
         } finally {
             checked.countDown();
+            voter.join();
         }
     }
 

@@ -1,0 +1,110 @@
+package dev.varve.replication.raft;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.testkit.CallKind;
+import dev.varve.testkit.CrashMode;
+import dev.varve.testkit.FaultPlan;
+import dev.varve.testkit.SimulatedFileSystem;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** A node votes once in a term, durably, and only for a log that is as new as its own. Slow disks elect a leader. */
+@Tag("proof")
+@Timeout(300)
+class VotingTest {
+
+    private static final long TERM = 100;
+    private static final long NEWER_LOG = TERM - 1;
+
+    @Test
+    void aVoteTakesTwoSyncsAndSurvivesAPowerCut() throws Exception {
+        try (Cluster cluster = new Cluster("durable", Cluster.CALM_MILLIS)) {
+            Cluster.Member voter = alone(cluster);
+            AtomicInteger syncs = new AtomicInteger();
+            Thread test = Thread.currentThread();
+            voter.beforeSyncs(() -> syncs.addAndGet(Thread.currentThread().equals(test) ? 1 : 0));
+
+            assertThat(cluster.grantsVote(voter, "x:1", TERM, NEWER_LOG)).isTrue();
+            assertThat(cluster.grantsVote(voter, "y:1", TERM, NEWER_LOG)).isFalse();
+            assertThat(cluster.grantsVote(voter, "x:1", TERM, NEWER_LOG)).isTrue();
+            assertThat(syncs).hasValue(2);
+
+            cutPowerAndRestart(cluster, voter);
+            assertThat(cluster.grantsVote(voter, "y:1", TERM, NEWER_LOG)).isFalse();
+            assertThat(cluster.grantsVote(voter, "y:1", TERM - 1, NEWER_LOG)).isFalse();
+            assertThat(cluster.grantsVote(voter, "x:1", TERM, NEWER_LOG)).isTrue();
+        }
+    }
+
+    @Test
+    void aCandidateWithAnOlderLogRaisesTheTermAndGetsNoVote() throws Exception {
+        try (Cluster cluster = new Cluster("older", Cluster.CALM_MILLIS)) {
+            Cluster.Member voter = alone(cluster);
+
+            assertThat(cluster.grantsVote(voter, "x:1", TERM, 0)).isFalse();
+
+            cutPowerAndRestart(cluster, voter);
+            assertThat(voter.node().status().term()).isEqualTo(TERM);
+            assertThat(cluster.grantsVote(voter, "x:1", TERM, 0)).isFalse();
+            assertThat(cluster.grantsVote(voter, "y:1", TERM, NEWER_LOG)).isTrue();
+        }
+    }
+
+    @Test
+    void aVoteThatCannotBeSavedIsNotGiven() throws Exception {
+        try (Cluster cluster = new Cluster("unsaved", Cluster.CALM_MILLIS)) {
+            Cluster.Member voter = alone(cluster);
+            failSyncs(voter);
+
+            assertThat(cluster.grantsVote(voter, "x:1", TERM, NEWER_LOG)).isFalse();
+
+            Eventually.until("the node has failed", () -> voter.node().failure() != null);
+        }
+    }
+
+    /** An election takes four syncs, which is sixteen election timeouts here. */
+    @Test
+    void aGroupWhoseSyncsTakeMuchLongerThanTheElectionTimeoutElects() throws Exception {
+        int electionMillis = 50;
+        try (Cluster cluster = new Cluster("slow", electionMillis)) {
+            cluster.found();
+            Cluster.Member leader = cluster.leader();
+            for (Cluster.Member member : cluster.members()) {
+                member.beforeSyncs(() -> LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(4L * electionMillis)));
+            }
+
+            cluster.crash(leader, SimulatedFileSystem::killed);
+
+            assertThat(cluster.leader()).isNotEqualTo(leader);
+        }
+    }
+
+    /** Returns one of two voters. The other one is down, so the term changes only as the test asks. */
+    private static Cluster.Member alone(Cluster cluster) throws Exception {
+        Cluster.Member founder = cluster.member("a");
+        Cluster.Member voter = cluster.member("b");
+        cluster.startFounder(founder);
+        cluster.start(voter);
+        cluster.takeIn(voter, true);
+        Cluster.put(founder.node(), "k".getBytes(UTF_8), new byte[1]).get();
+        cluster.crash(founder, SimulatedFileSystem::killed);
+        return voter;
+    }
+
+    private static void failSyncs(Cluster.Member member) {
+        member.files().faults().failFrom(FaultPlan.kinds(Set.of(CallKind.SYNC)), 1, FaultPlan::inputOutputError);
+    }
+
+    private static void cutPowerAndRestart(Cluster cluster, Cluster.Member member) throws Exception {
+        cluster.crash(member, disk -> disk.afterPowerCut(new Random(1), CrashMode.FORGET_UNSYNCED));
+        cluster.start(member);
+    }
+}
