@@ -1,5 +1,7 @@
 package dev.varve.protocol;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * The answer of {@code POST /v1/users/NAME/secrets}. A server shows a secret only this once.
  *
@@ -9,9 +11,17 @@ package dev.varve.protocol;
 public record NewSecret(String id, String secret) {
 
     public String toJson() {
+        return toJson(null);
+    }
+
+    /** @param warning why the secret does not work in all shards yet, or null */
+    public String toJson(@Nullable String warning) {
         return JsonWriter.line(json -> {
             json.text("id", id);
             json.text("secret", secret);
+            if (warning != null) {
+                json.text("warning", warning);
+            }
         });
     }
 
@@ -19,6 +29,11 @@ public record NewSecret(String id, String secret) {
     public static NewSecret parse(String text) {
         JsonFields json = JsonFields.parse(text);
         return new NewSecret(json.text("id"), json.text("secret"));
+    }
+
+    /** Returns the warning in an answer, or null. */
+    public static @Nullable String warning(String text) {
+        return JsonFields.parse(text).optionalText("warning");
     }
 
     /** Omits the secret, so that it cannot get into a log. */

@@ -1,6 +1,7 @@
 package dev.varve.sharding;
 
 import dev.varve.commands.ShardLeader;
+import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.shards.ShardReply;
@@ -12,6 +13,7 @@ import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Ticker;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -27,6 +29,7 @@ final class LeaderCalls implements ShardCalls {
 
     private static final long HAND_OVER_MILLIS = 1000;
     private static final ShardReply NO_LEADER = new ShardReply.Unavailable("no leader is known");
+    private static final ShardReply NO_USERS = new ShardReply.Unavailable("its leader waits for the users of the root");
     private static final ShardReply NO_PLACE = new ShardReply.Unavailable("too many reads of this node wait for it");
 
     private final Shards shards;
@@ -77,8 +80,42 @@ final class LeaderCalls implements ShardCalls {
         replica.transport().scheduleOnWorker(transfer, delayMillis);
     }
 
+    /**
+     * The home checks the rights of a write. So it must have each change of users that this shard has seen. Writing
+     * that row makes the home check its running writes again.
+     */
+    private void handle(ShardReplica replica, ShardRequest request, Consumer<ShardReply> caller) {
+        AttemptId attempt = switch (request) {
+            case ShardRequest.Lock lock -> lock.attempt();
+            case ShardRequest.Confirm confirm -> confirm.attempt();
+            case ShardRequest.Prepare prepare -> prepare.attempt();
+            default -> null;
+        };
+        long users = attempt == null || attempt.isRead() ? 0 : replica.usersRevision();
+        if (attempt == null || host.userSpread().has(attempt.home(), users)) {
+            pass(replica, request, caller);
+        } else if (!replica.hasUsers()) {
+            caller.accept(NO_USERS);
+        } else {
+            host.userSpread().require(attempt.home(), users, confirmed -> {
+                if (confirmed) {
+                    pass(replica, request, caller);
+                } else {
+                    caller.accept(lacksUsers(attempt.home(), replica.shard()));
+                }
+            });
+        }
+    }
+
+    private static ShardReply lacksUsers(int home, int participant) {
+        return new ShardReply.Failed(new StoreException(
+                StoreException.Kind.BLOCKED,
+                "shard " + home + " has not confirmed a change of users that shard " + participant + " has; nothing was"
+                        + " written. Try again when `varve doctor` no longer names it"));
+    }
+
     /** A reader learns from the confirmation which users it must have before it checks its rights. */
-    private static void handle(ShardReplica replica, ShardRequest request, Consumer<ShardReply> caller) {
+    private static void pass(ShardReplica replica, ShardRequest request, Consumer<ShardReply> caller) {
         ShardLeader leader = replica.requests().shardLeader();
         if (leader == null) {
             caller.accept(NO_LEADER);

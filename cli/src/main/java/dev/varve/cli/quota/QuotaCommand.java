@@ -108,7 +108,7 @@ public final class QuotaCommand implements Callable<Integer> {
         try {
             client.document(method, target.text(), null, null);
         } catch (OutcomeUnknownException e) {
-            throw new Failure("It is unknown whether the quota was changed." + SEE_LIST, e);
+            throw new Failure(Printable.line(ErrorMessage.of(e)) + SEE_LIST, e);
         } catch (RefusedException e) {
             boolean isOld = e.code().equals(ErrorCode.NO_SUCH_ROUTE.code());
             throw new Failure(

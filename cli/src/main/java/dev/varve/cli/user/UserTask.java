@@ -2,9 +2,12 @@ package dev.varve.cli.user;
 
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
+import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
+import dev.varve.cli.Printable;
 import dev.varve.cli.Usage;
+import dev.varve.client.OutcomeUnknownException;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.NewSecret;
@@ -34,6 +37,9 @@ abstract sealed class UserTask implements Callable<Integer> {
     private static final String USERS = "/v1/users";
     private static final int PRECONDITION_FAILED = 412;
     private static final int ATTEMPTS = 5;
+
+    /** An {@code ETag} that matches no state of a user. */
+    private static final String TAG_OF_NO_USER = "\"0-999999999999999999\"";
 
     final Console console;
 
@@ -73,13 +79,21 @@ abstract sealed class UserTask implements Callable<Integer> {
         return new UserJson(disabled, rights.stream().toList());
     }
 
-    /** Creates a further secret, and returns it. */
+    /** Prints the secret in an answer. The command then fails if some shard has not confirmed the secret. */
+    final void printSecret(String answer) throws IOException {
+        console.println(NewSecret.parse(answer).secret());
+        String warning = NewSecret.warning(answer);
+        if (warning != null) {
+            throw new Failure("Keep the printed secret. " + Printable.line(warning));
+        }
+    }
+
+    /** Creates a further secret, and returns the answer. */
     static String newSecret(VarveClient client, String name, @Nullable String expires) {
         String target = new RequestTarget(path(name) + "/secrets")
                 .with("expires", expires)
                 .text();
-        return NewSecret.parse(client.document("POST", target, null, null).text())
-                .secret();
+        return client.document("POST", target, null, null).text();
     }
 
     /** A command about one user. */
@@ -130,7 +144,8 @@ abstract sealed class UserTask implements Callable<Integer> {
             UserJson changed = run(client -> {
                 for (int attempt = 1; ; attempt++) {
                     VarveClient.Document before = client.document("GET", path(), null, null);
-                    UserJson after = edited(UserStatus.parse(before.text()).settings());
+                    UserJson after = editedOrConfirmed(
+                            client, UserStatus.parse(before.text()).settings());
                     try {
                         client.document("PUT", target(), before.tag(), after.toJson());
                         return after;
@@ -142,6 +157,23 @@ abstract sealed class UserTask implements Callable<Integer> {
                 }
             });
             console.println(name + ": " + RightWords.of(changed));
+        }
+
+        /**
+         * An edit may be impossible because an earlier command has made it, which some shard still lacks. The server
+         * reports such shards when it refuses a condition.
+         */
+        private UserJson editedOrConfirmed(VarveClient client, UserJson user) {
+            try {
+                return edited(user);
+            } catch (Failure impossible) {
+                try {
+                    client.document("PUT", target(), TAG_OF_NO_USER, user.toJson());
+                } catch (RefusedException e) {
+                    impossible.addSuppressed(e);
+                }
+                throw impossible;
+            }
         }
     }
 
@@ -235,13 +267,19 @@ abstract sealed class UserTask implements Callable<Integer> {
 
         @Override
         void act() throws IOException {
-            console.println(run(client -> {
+            printSecret(run(client -> {
                 try {
                     client.document(
                             "PUT",
                             path(),
                             VarveClient.ABSENT,
                             user(false, rights.rights()).toJson());
+                } catch (OutcomeUnknownException e) {
+                    throw new Failure(
+                            Printable.line(ErrorMessage.of(e))
+                                    + " No secret was created. If the user exists, 'varve user secret " + name
+                                    + "' prints one.",
+                            e);
                 } catch (RefusedException e) {
                     throw e.status() != PRECONDITION_FAILED
                             ? e
@@ -336,7 +374,7 @@ abstract sealed class UserTask implements Callable<Integer> {
         void act() throws IOException {
             String id = removed;
             if (id == null) {
-                console.println(run(client -> newSecret(client, name, expires)));
+                printSecret(run(client -> newSecret(client, name, expires)));
             } else if (expires != null) {
                 throw new Usage("--expires is for a new secret, and cannot be used with --remove.");
             } else {

@@ -2,6 +2,8 @@ package dev.varve.commands.users;
 
 import dev.varve.commands.users.UserDecision.Refusal;
 import dev.varve.storage.StoreException;
+import java.util.List;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,6 +22,9 @@ public record UserOutcome(
         String message,
         @Nullable StoreException failure) {
 
+    /** Begins the failure of a saved change. Nodes send only the kind and the text of a failure, so it never changes. */
+    private static final String SAVED = "the change is saved, but ";
+
     public static UserOutcome changed(long revision, @Nullable User user) {
         return new UserOutcome(revision, user, null, "", null);
     }
@@ -30,5 +35,27 @@ public record UserOutcome(
 
     public static UserOutcome failed(StoreException failure) {
         return new UserOutcome(0, null, null, "", failure);
+    }
+
+    /** Returns the failure that replaces this change or refusal while some shards may lack the present users. */
+    public UserOutcome unconfirmedBy(List<Integer> shards) {
+        String lacking = (shards.size() == 1 ? "shard " : "shards ")
+                + shards.stream().map(String::valueOf).collect(Collectors.joining(", "))
+                + (shards.size() == 1 ? " has" : " have");
+        String cause = refusal == null
+                ? SAVED + lacking + " not confirmed it"
+                : "this request changed nothing (" + message + "), but " + lacking + " not confirmed the last change";
+        return failed(new StoreException(
+                StoreException.Kind.OUTCOME_UNKNOWN,
+                cause + ", and may still use the former users, quotas and functions. A shard gets the change when its"
+                        + " leader reaches the root; 'varve doctor' names the shards that lack it"));
+    }
+
+    /** Returns whether the root has committed the change. It has failed all the same if a shard lacks it. */
+    public boolean isSaved() {
+        return failure == null
+                ? refusal == null
+                : failure.kind() == StoreException.Kind.OUTCOME_UNKNOWN
+                        && String.valueOf(failure.getMessage()).startsWith(SAVED);
     }
 }

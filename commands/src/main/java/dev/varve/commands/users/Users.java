@@ -42,6 +42,7 @@ public final class Users {
     private final NodeQuotas nodeQuotas;
     private volatile UserTable table = new UserTable(0, List.of());
     private volatile EventSetting events = EventSetting.DEFAULT;
+    private volatile boolean changed;
 
     @GuardedBy("this")
     private long retriedMicros;
@@ -59,7 +60,12 @@ public final class Users {
         this.coldReads = coldReads;
         this.nodeQuotas = NodeQuotas.of(state);
         this.uses = new SecretUses(state.environment()::wallMicros, this::table);
-        state.users().listen(this::refresh); // First, so that no change is missed.
+        state.users().listen(this::changed); // First, so that no change is missed.
+        refresh();
+    }
+
+    private void changed() {
+        changed = true;
         refresh();
     }
 
@@ -67,6 +73,15 @@ public final class Users {
     public UserTable table() {
         state.users().awaitReported(); // Otherwise the table could be older than what a read sees.
         return table;
+    }
+
+    /** Returns false if there is no user, library or quota, and this object has seen no change. */
+    public boolean areUsed() {
+        UserTable now = table;
+        return changed
+                || !now.isEmpty()
+                || !now.libraries().all().isEmpty()
+                || !now.quotas().all().isEmpty();
     }
 
     /** Returns when the secrets were last used. */

@@ -16,6 +16,11 @@ public interface ShardPlaces {
         return nodes(shard);
     }
 
+    /** Returns whether a shard is the child of a split whose write has not been ordered yet. */
+    default boolean isPlanned(int shard) {
+        return false;
+    }
+
     /** What the catalogue says about the restored store of a shard. */
     enum Restored {
         /** The shard has had no replica since the restore. */

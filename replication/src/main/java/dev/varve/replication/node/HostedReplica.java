@@ -40,6 +40,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
     private final ShardPlaces places;
     private final Ticker ticker;
     private final ShardUsers users;
+    private final ShardUsers.Writer usersWriter;
     private final ShardTime time;
     private final LevelRequests levels;
     private final VoterChange voters;
@@ -86,7 +87,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
                 transport, this::level, node.options().profile().maxLevel(), this::leader, this::copyLevel);
         this.voters = new VoterChange(raft(), transport, peers().statuses(), store.nodeId());
         this.parent = parentOf(store.state());
-        users.answer(transport, requests(), () -> leadingTerm() != 0);
+        this.usersWriter = users.answer(transport, requests(), () -> leadingTerm() != 0);
     }
 
     private static int parentOf(StateMachine state) {
@@ -253,6 +254,10 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
                         callback);
             }
         });
+    }
+
+    ShardUsers.Writer usersWriter() {
+        return usersWriter;
     }
 
     @Override

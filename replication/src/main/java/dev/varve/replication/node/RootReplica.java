@@ -54,7 +54,7 @@ final class RootReplica extends ReplicatedStore {
                 peers()::leader,
                 peers()::others,
                 revisions()::await,
-                host::awaitUsers,
+                host::awaitShards,
                 node.environment().ticker());
     }
 

@@ -10,6 +10,7 @@ import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.Envelope;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.replication.transport.Timers;
+import dev.varve.replication.users.ShardUsers;
 import dev.varve.replication.users.UserSpread;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
@@ -209,6 +210,11 @@ public final class ShardHost {
     public @Nullable Users users() {
         RootView view = root;
         return view == null ? null : view.known();
+    }
+
+    /** Returns what asks the shards to take the users. It may be replaced later, so callers must not keep it. */
+    public UserSpread userSpread() {
+        return Objects.requireNonNull(port, "the node has no port yet").users;
     }
 
     /** Returns the members of the root. */
@@ -441,7 +447,13 @@ public final class ShardHost {
                 transport,
                 new ConcurrentHashMap<>(),
                 new ShardStatuses(transport, this::running),
-                new UserSpread(places, this::transport, this::usersRevisionOfLeader));
+                new UserSpread(places, this::transport, this::usersWriter, this::usersRevisionOfLeader));
+    }
+
+    private ShardUsers.Writer usersWriter(int shard) {
+        HostedShard hosted = shards.get(shard);
+        HostedReplica replica = hosted == null ? null : hosted.replica();
+        return replica == null ? (_, callback) -> callback.accept(false) : replica.usersWriter();
     }
 
     private long usersRevisionOfLeader() {
@@ -537,12 +549,12 @@ public final class ShardHost {
     }
 
     /** See {@link UserSpread#await}. */
-    void awaitUsers(long revision, long timeoutMillis, Runnable then) {
-        Port open = port;
-        if (sharded && open != null) {
-            open.users.await(revision, timeoutMillis, then);
+    void awaitShards(long revision, long timeoutMillis, Consumer<List<Integer>> lacking) {
+        RootReplica replica = rootReplica();
+        if (replica == null || sharded || replica.store().state().isSharded()) {
+            userSpread().await(revision, timeoutMillis, lacking);
         } else {
-            then.run();
+            lacking.accept(List.of());
         }
     }
 
@@ -660,6 +672,12 @@ public final class ShardHost {
         public List<String> voters(int shard) {
             ShardPlaces known = catalogue;
             return known == null ? List.of() : known.voters(shard);
+        }
+
+        @Override
+        public boolean isPlanned(int shard) {
+            ShardPlaces known = catalogue;
+            return known != null && known.isPlanned(shard);
         }
 
         @Override

@@ -3,6 +3,7 @@ package dev.varve.replication.users;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.UserDecision.Refusal;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.group.GroupRequests;
@@ -37,6 +38,9 @@ public final class ClusterUsers implements ServedUsers {
     /** For how long an answer waits at most until all nodes have applied a change. */
     private static final long SPREAD_MILLIS = 2_000;
 
+    /** For how long it waits at most until all shards have the change. That outlasts an election. */
+    private static final long SHARDS_MILLIS = 4_000;
+
     private final Users users;
     private final UserWriter writer;
     private final GroupRequests requests;
@@ -60,7 +64,7 @@ public final class ClusterUsers implements ServedUsers {
     /** Waits until all shards have a change; see {@link UserSpread#await}. */
     @FunctionalInterface
     public interface Shards {
-        void await(long revision, long timeoutMillis, Runnable then);
+        void await(long revision, long timeoutMillis, Consumer<List<Integer>> lacking);
     }
 
     /**
@@ -149,17 +153,31 @@ public final class ClusterUsers implements ServedUsers {
     private void decide(UserChange change, Sender sender, long deadlineNanos, Consumer<UserOutcome> callback) {
         requests.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, failure -> {
             if (failure == null) {
-                writer.change(change, sender, outcome -> {
-                    if (outcome.failure() != null || outcome.refusal() != null) {
-                        callback.accept(outcome);
-                    } else {
-                        shards.await(outcome.revision(), spreadMillis(deadlineNanos), () -> callback.accept(outcome));
-                    }
-                });
+                writer.change(change, sender, outcome -> awaitShards(change, outcome, deadlineNanos, callback));
             } else {
                 callback.accept(UserOutcome.failed(failure));
             }
         });
+    }
+
+    /** Passes an outcome on once all shards have the users that it reports. Otherwise the change fails. */
+    private void awaitShards(
+            UserChange change, UserOutcome outcome, long deadlineNanos, Consumer<UserOutcome> callback) {
+        if (outcome.failure() != null || (outcome.refusal() != null && !mayBeRepetition(change, outcome))) {
+            callback.accept(outcome);
+            return;
+        }
+        shards.await(
+                outcome.refusal() == null ? outcome.revision() : users.table().revision(),
+                Math.clamp(leftMillis(deadlineNanos) / 4 * 3, 1, SHARDS_MILLIS),
+                lacking -> callback.accept(lacking.isEmpty() ? outcome : outcome.unconfirmedBy(lacking)));
+    }
+
+    /** Returns whether a refusal could mean that an earlier request has made the change, such as "no such user". */
+    private static boolean mayBeRepetition(UserChange change, UserOutcome refused) {
+        return refused.refusal() == Refusal.NO_SUCH_USER
+                || refused.refusal() == Refusal.CONDITION_FAILED
+                || change instanceof UserChange.OfLibraries;
     }
 
     /**

@@ -22,7 +22,8 @@ public interface ServedUsers {
      *
      * @param deadlineNanos until when the change may wait for a leader, on the ticker
      * @param callback receives the outcome, once. This node and all that it reaches have applied the change then,
-     *     except for those that take longer than two seconds. Must not block
+     *     except for those that take longer than two seconds. A change that some shard has not confirmed fails,
+     *     although it {@linkplain UserOutcome#isSaved is saved}. Must not block
      */
     void change(UserChange change, Sender sender, long deadlineNanos, Consumer<UserOutcome> callback);
 }

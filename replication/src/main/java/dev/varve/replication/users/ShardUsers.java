@@ -7,7 +7,6 @@ import dev.varve.commands.Sender;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
@@ -114,41 +113,51 @@ public final class ShardUsers {
                 cause);
     }
 
-    /** Starts to answer the leader of the root, and to write the row while this node leads the shard. */
-    public void answer(RaftTransport transport, GroupRequests requests, BooleanSupplier leads) {
-        transport.handle(MessageIds.SHARD_USERS, (from, body, reply) -> {
-            long wanted = new BodyReader(body).i64();
+    /** Takes a request to write a revision, and reports whether the row is committed. Never blocks. */
+    @FunctionalInterface
+    public interface Writer {
+        void write(long wanted, Consumer<Boolean> callback);
+    }
+
+    /**
+     * Starts to answer other nodes, and to write the row while this node leads the shard.
+     *
+     * @return what takes the requests of this node
+     */
+    public Writer answer(RaftTransport transport, GroupRequests requests, BooleanSupplier leads) {
+        Writer writer = (wanted, callback) -> {
             long present = revision();
             if (present >= wanted || !leads.getAsBoolean()) {
-                answer(reply, present >= wanted && present != UNREADABLE);
+                callback.accept(present >= wanted && present != UNREADABLE);
                 return;
             }
             // The commands behind the row are checked against the users of this node.
             long deadlineNanos = state.environment().ticker().nanos() + TimeUnit.MILLISECONDS.toNanos(WAIT_MILLIS);
             root.await(wanted, deadlineNanos, late -> {
                 if (late != null) {
-                    answer(reply, false);
+                    callback.accept(false);
                 } else { // This may be the thread that applies the root's log.
-                    transport.scheduleOnWorker(() -> write(wanted, requests, reply), 0);
+                    transport.scheduleOnWorker(() -> write(wanted, requests, callback), 0);
                 }
             });
-        });
+        };
+        transport.handle(
+                MessageIds.SHARD_USERS,
+                (from, body, reply) -> writer.write(
+                        new BodyReader(body).i64(), written -> reply.answer(new byte[] {(byte) (written ? 1 : 0)})));
+        return (wanted, callback) -> transport.scheduleOnWorker(() -> writer.write(wanted, callback), 0);
     }
 
-    private synchronized void write(long wanted, GroupRequests requests, CallHandler.Reply reply) {
+    private synchronized void write(long wanted, GroupRequests requests, Consumer<Boolean> callback) {
         long present = revision;
         if (present == UNREADABLE) {
-            answer(reply, false);
+            callback.accept(false);
             return;
         }
         proposed = Math.max(proposed, Math.max(wanted, present));
         byte[] value = ByteBuffer.allocate(Long.BYTES).putLong(proposed).array();
         Command change = Command.changeUsers(
                 frames -> frames.add(FrameKind.PUT, frames.frames() == 0, Frames.SYSTEM, KEY, value), Sender.SYSTEM);
-        requests.decide(change, outcome -> answer(reply, outcome instanceof Outcome.Committed));
-    }
-
-    private static void answer(CallHandler.Reply reply, boolean written) {
-        reply.answer(new byte[] {(byte) (written ? 1 : 0)});
+        requests.decide(change, outcome -> callback.accept(outcome instanceof Outcome.Committed));
     }
 }

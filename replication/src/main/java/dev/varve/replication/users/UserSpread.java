@@ -1,58 +1,70 @@
 package dev.varve.replication.users;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.transport.CallFuture;
 import dev.varve.replication.transport.RaftTransport;
-import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /**
- * Asks every shard to write the revision of the users, while this node leads the root. It asks all nodes of a shard,
- * since only they know its leader, until one says that the {@linkplain ShardUsers row} is committed. A new leader of
- * the root asks all shards again. Thread-safe.
+ * Asks shards to write the revision of the users. It asks all nodes of a shard, since only they know its leader, until
+ * one says that the {@linkplain ShardUsers row} is committed. The leader of the root keeps asking every shard, and its
+ * successor asks them all again. Thread-safe.
  */
 public final class UserSpread {
 
     private static final long LOOK_MILLIS = 200;
     private static final long ANSWER_MILLIS = 2 * ShardUsers.WAIT_MILLIS;
 
+    /** A shard is overdue when so many looks in a row have found that it lacks the revision. */
+    private static final int OVERDUE_LOOKS = 5;
+
     private final ShardPlaces places;
     private final IntFunction<RaftTransport> transports;
+    private final IntFunction<ShardUsers.Writer> local;
     private final LongSupplier revision;
 
     /** The highest revision that each shard is known to have. */
-    @GuardedBy("this")
-    private final Map<Integer, Long> written = new HashMap<>();
+    private final Map<Group, Long> written = new ConcurrentHashMap<>();
+
+    /** For each shard that lacks the leader's revision, the number of looks that have found that. */
+    private final Map<Integer, Integer> looks = new ConcurrentHashMap<>();
 
     /** The questions without an answer. A silent node delays no question to another one. */
-    @GuardedBy("this")
-    private final Set<Question> open = new HashSet<>();
+    private final Set<Question> open = ConcurrentHashMap.newKeySet();
 
-    @GuardedBy("this")
-    private final List<Waiter> waiters = new ArrayList<>();
+    private final Set<Waiter> waiters = ConcurrentHashMap.newKeySet();
+
+    /** A recovery may lose the row, so an answer holds for one epoch. */
+    private record Group(int shard, int epoch) {}
 
     private record Question(int shard, String node) {}
 
-    private record Waiter(long revision, CompletableFuture<Void> done) {}
+    private record Waiter(Supplier<List<Integer>> shards, long revision, CompletableFuture<Void> done) {}
 
     /**
      * @param transports returns the transport that calls a shard
+     * @param local returns what asks this node's replica of a shard. A node may not reach its own address
      * @param revision returns the revision of the users if this node leads the root, and else 0
      */
-    public UserSpread(ShardPlaces places, IntFunction<RaftTransport> transports, LongSupplier revision) {
+    public UserSpread(
+            ShardPlaces places,
+            IntFunction<RaftTransport> transports,
+            IntFunction<ShardUsers.Writer> local,
+            LongSupplier revision) {
         this.places = places;
         this.transports = transports;
+        this.local = local;
         this.revision = revision;
     }
 
@@ -61,69 +73,107 @@ public final class UserSpread {
         node.repeatOnWorker(node::isClosed, LOOK_MILLIS, this::look);
     }
 
-    /** Runs a task once all shards have a revision, or after a time. The other shards get it later. Never blocks. */
-    public void await(long wanted, long timeoutMillis, Runnable then) {
-        CompletableFuture<Void> done = new CompletableFuture<>();
-        synchronized (this) {
-            waiters.add(new Waiter(wanted, done));
-        }
-        var _ = done.orTimeout(timeoutMillis, TimeUnit.MILLISECONDS).whenComplete((nothing, late) -> then.run());
-        ask(Math.max(wanted, revision.getAsLong()));
-        wake();
+    /**
+     * Waits until all shards have a revision. Never blocks.
+     *
+     * @param lacking receives the shards that have not confirmed it in time. They get it later
+     */
+    public void await(long wanted, long timeoutMillis, Consumer<List<Integer>> lacking) {
+        await(this::shards, wanted, timeoutMillis, lacking);
+    }
+
+    /** Asks one shard to write a revision. The callback learns whether it has done so in time. Never blocks. */
+    public void require(int shard, long wanted, Consumer<Boolean> callback) {
+        await(() -> List.of(shard), wanted, ANSWER_MILLIS, lacking -> callback.accept(lacking.isEmpty()));
+    }
+
+    /** Returns whether a shard has confirmed a revision to this node. */
+    public boolean has(int shard, long wanted) {
+        return wanted == 0 || written.getOrDefault(group(shard), 0L) >= wanted;
+    }
+
+    /** Returns the shards that have not confirmed the users for about a second. Only the root's leader knows any. */
+    public List<Integer> overdue() {
+        return lacking(shards(), revision.getAsLong()).stream()
+                .filter(shard -> looks.getOrDefault(shard, 0) >= OVERDUE_LOOKS)
+                .toList();
+    }
+
+    private void await(
+            Supplier<List<Integer>> shards, long wanted, long timeoutMillis, Consumer<List<Integer>> callback) {
+        Waiter waiter = new Waiter(shards, wanted, new CompletableFuture<>());
+        waiters.add(waiter);
+        var _ = waiter.done.orTimeout(timeoutMillis, TimeUnit.MILLISECONDS).whenComplete((_, _) -> {
+            waiters.remove(waiter);
+            callback.accept(lacking(shards.get(), wanted));
+        });
+        serve(waiter);
     }
 
     private void look() {
-        ask(revision.getAsLong());
-        wake();
+        long wanted = revision.getAsLong();
+        List<Integer> lacking = lacking(shards(), wanted);
+        looks.keySet().retainAll(lacking);
+        lacking.forEach(shard -> looks.merge(shard, 1, (before, one) -> Math.min(OVERDUE_LOOKS, before + one)));
+        ask(lacking, wanted);
+        waiters.forEach(this::serve);
     }
 
-    private void ask(long wanted) {
-        if (wanted == 0) {
-            return;
+    private void serve(Waiter waiter) {
+        List<Integer> lacking = lacking(waiter.shards.get(), waiter.revision);
+        if (lacking.isEmpty()) {
+            waiter.done.complete(null);
+        } else {
+            ask(lacking, Math.max(waiter.revision, revision.getAsLong()));
         }
-        for (int shard : places.shards()) {
-            if (written(shard) < wanted) {
-                places.nodes(shard).forEach(node -> ask(new Question(shard, node), wanted));
-            }
-        }
+    }
+
+    /** A child that is only planned will inherit the row of its parent. */
+    private List<Integer> shards() {
+        return places.shards().stream()
+                .filter(shard -> !places.isPlanned(shard))
+                .toList();
+    }
+
+    private List<Integer> lacking(List<Integer> shards, long wanted) {
+        return shards.stream().filter(shard -> !has(shard, wanted)).toList();
+    }
+
+    private Group group(int shard) {
+        return new Group(shard, places.epoch(shard));
+    }
+
+    private void ask(List<Integer> shards, long wanted) {
+        shards.forEach(shard -> places.nodes(shard).forEach(node -> ask(new Question(shard, node), wanted)));
     }
 
     private void ask(Question question, long wanted) {
-        synchronized (this) {
-            if (!open.add(question)) {
-                return;
-            }
+        if (!open.add(question)) {
+            return;
         }
-        CallFuture answer = new CallFuture();
-        byte[] body = new BodyWriter(Long.BYTES).i64(wanted).bytes();
-        transports
-                .apply(question.shard)
-                .callUrgently(question.node, MessageIds.SHARD_USERS, body, ANSWER_MILLIS, answer);
-        var _ = answer.whenComplete((yes, failure) -> {
-            synchronized (this) {
-                open.remove(question);
-                if (yes != null && yes.length > 0 && yes[0] == 1) {
-                    written.merge(question.shard, wanted, Math::max);
-                }
+        Group group = group(question.shard);
+        var _ = send(question, wanted).whenComplete((yes, failure) -> {
+            open.remove(question);
+            if (failure == null && yes) {
+                written.merge(group, wanted, Math::max);
+                waiters.stream()
+                        .filter(each ->
+                                lacking(each.shards.get(), each.revision).isEmpty())
+                        .forEach(each -> each.done.complete(null));
             }
-            wake();
         });
     }
 
-    private synchronized long written(int shard) {
-        return written.getOrDefault(shard, 0L);
-    }
-
-    private void wake() {
-        List<Waiter> waiting;
-        synchronized (this) {
-            waiters.removeIf(each -> each.done.isDone());
-            waiting = List.copyOf(waiters);
+    private CompletableFuture<Boolean> send(Question question, long wanted) {
+        RaftTransport transport = transports.apply(question.shard);
+        if (question.node.equals(transport.identity().node())) {
+            CompletableFuture<Boolean> here = new CompletableFuture<>();
+            local.apply(question.shard).write(wanted, here::complete);
+            return here.orTimeout(ANSWER_MILLIS, TimeUnit.MILLISECONDS);
         }
-        if (!waiting.isEmpty()) {
-            long everywhere =
-                    places.shards().stream().mapToLong(this::written).min().orElse(Long.MAX_VALUE);
-            waiting.stream().filter(each -> each.revision <= everywhere).forEach(each -> each.done.complete(null));
-        }
+        CallFuture answer = new CallFuture();
+        byte[] body = new BodyWriter(Long.BYTES).i64(wanted).bytes();
+        transport.callUrgently(question.node, MessageIds.SHARD_USERS, body, ANSWER_MILLIS, answer);
+        return answer.thenApply(yes -> yes.length > 0 && yes[0] == 1);
     }
 }

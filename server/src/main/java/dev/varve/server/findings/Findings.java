@@ -22,6 +22,8 @@ import dev.varve.service.ServiceException;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.Questions;
 import dev.varve.service.backup.BackupService;
+import dev.varve.sharding.Shards;
+import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Environment;
@@ -299,6 +301,7 @@ public final class Findings {
         ShardHost host = served.shards();
         if (host != null) {
             found.addAll(ShardChecks.prepared(node, host.oldestPrepared()));
+            found.addAll(ShardChecks.users(shardsWithoutUsers(host)));
         }
         found.addAll(exposure.check(node, anonymousHasRights()));
         long fileBytes =
@@ -306,6 +309,17 @@ public final class Findings {
         NodeFacts facts = machine.measure(node, fileBytes, syncs.nanos());
         found.addAll(MachineChecks.check(facts, exposure.onNetwork(), options.maxConnections()));
         return new FindingsReport(found, List.of(facts), List.of());
+    }
+
+    /** Leaves out the child of a split that is not written yet. */
+    private List<Integer> shardsWithoutUsers(ShardHost host) {
+        ShardMap map = Shards.of(served).map();
+        if (!map.isSharded() || !served.users().known().areUsed()) {
+            return List.of();
+        }
+        return host.userSpread().overdue().stream()
+                .filter(id -> map.shards().stream().anyMatch(shard -> shard.id() == id))
+                .toList();
     }
 
     private boolean anonymousHasRights() {

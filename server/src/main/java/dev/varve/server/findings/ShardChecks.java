@@ -309,6 +309,25 @@ final class ShardChecks {
                 .count();
     }
 
+    // ---- Users ----
+
+    /** @param lacking the shards that have not confirmed the users to the leader of the root */
+    static List<Finding> users(List<Integer> lacking) {
+        if (lacking.isEmpty()) {
+            return List.of();
+        }
+        return List.of(new Finding(
+                "shard-users",
+                ERROR,
+                null,
+                Words.shards(lacking) + (lacking.size() == 1 ? " has" : " have")
+                        + " not confirmed the last change of users, secrets, quotas or functions. A removed user or"
+                        + " secret may still work there.",
+                "Start the nodes of each shard, or repair their network to the leader of the cluster; 'varve shards"
+                        + " list' shows them. A shard then gets the change by itself. To lock a user out before that,"
+                        + " stop the nodes that are cut off."));
+    }
+
     // ---- Prepared rows ----
 
     /** @param oldest the oldest prepared row of each shard that a node leads */

@@ -232,6 +232,7 @@ final class HeadWriter {
 
     private static String reason(int status) {
         return switch (status) {
+            case 202 -> "Accepted";
             case 206 -> "Partial Content";
             case 302 -> "Found";
             case 400 -> "Bad Request";

@@ -209,6 +209,11 @@ final class HttpConnection extends Connection {
         page(request, AnswerWriter.JSON, body);
     }
 
+    /** Answers with JSON that a change is saved, but not complete. */
+    void accepted(Request request, byte[] body) {
+        send(request, answers.page(channel().alloc(), request, closesAfterThis(), 202, AnswerWriter.JSON, body));
+    }
+
     /** Answers with JSON that has a revision, as {@code ETag}. */
     void document(Request request, long revision, byte[] body) {
         send(request, answers.document(channel().alloc(), request, closesAfterThis(), revision, body));

@@ -149,15 +149,30 @@ final class UserEndpoints {
         Duration lifetime = expires == null ? null : ParameterText.lifetime("expires", expires);
         return (connection, request, body) -> {
             NewSecret[] secret = new NewSecret[1];
+            AtomicReference<@Nullable ServiceException> unconfirmed = new AtomicReference<>();
             change(
                     connection,
                     request,
                     callback -> secret[0] = connection
                             .server()
                             .users()
-                            .addSecret(request.caller(), name, lifetime, request.deadlineNanos(), callback),
-                    () -> connection.json(request, AnswerWriter.utf8(secret[0].toJson())));
+                            .addSecret(request.caller(), name, lifetime, request.deadlineNanos(), (saved, failure) -> {
+                                unconfirmed.set(failure);
+                                callback.accept(saved ? null : failure);
+                            }),
+                    () -> show(connection, request, secret[0], unconfirmed.get()));
         };
+    }
+
+    /** A saved secret is shown also if a shard lacks it, since it can never be read again. */
+    private static void show(
+            HttpConnection connection, Request request, NewSecret secret, @Nullable ServiceException unconfirmed) {
+        if (unconfirmed == null) {
+            connection.json(request, AnswerWriter.utf8(secret.toJson()));
+        } else {
+            String warning = Problems.ofUserChange(unconfirmed).detail();
+            connection.accepted(request, AnswerWriter.utf8(secret.toJson(warning)));
+        }
     }
 
     private static Endpoint.Handler removeSecret(Parameters parameters) {

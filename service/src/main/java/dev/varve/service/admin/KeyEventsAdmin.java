@@ -38,7 +38,7 @@ public final class KeyEventsAdmin {
         caller.require(Permission.ADMIN);
         UserAdmin.change(served, new UserChange.OfEvents(wanted), caller.sender(), deadlineNanos, outcome -> {
             ServiceException failure = UserAdmin.failure(outcome);
-            audit.done(caller, "keyspace-events", wanted.text(), failure);
+            audit.done(caller, "keyspace-events", wanted.text(), outcome.isSaved() ? null : failure);
             if (failure != null) {
                 callback.accept(failure);
                 return;

@@ -55,7 +55,7 @@ public final class LibraryAdmin {
                 change.deleted() + change.added().stream().map(Library::name).collect(Collectors.joining(","));
         UserAdmin.change(served, new UserChange.OfLibraries(change), caller.sender(), deadlineNanos, outcome -> {
             ServiceException failure = UserAdmin.failure(outcome);
-            audit.done(caller, action, names, failure);
+            audit.done(caller, action, names, outcome.isSaved() ? null : failure);
             callback.accept(failure);
         });
     }

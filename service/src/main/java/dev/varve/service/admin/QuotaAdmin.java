@@ -16,6 +16,7 @@ import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
 import dev.varve.service.quotas.QuotaKeeper;
 import dev.varve.service.quotas.QuotaUse;
+import dev.varve.sharding.Shards;
 import dev.varve.storage.io.Environment;
 import java.util.List;
 import java.util.Map;
@@ -167,11 +168,28 @@ public final class QuotaAdmin {
             if (late != null) {
                 callback.accept(ServiceException.of(late));
             } else if (trouble() == null && known().of(prefix) == null) {
-                callback.accept(new ServiceException(ServiceException.Kind.QUOTA_NOT_FOUND, "the prefix has no quota"));
+                refuseRemoval(caller, prefix, deadlineNanos, callback);
             } else {
                 change(caller, "quota-remove", "", QuotaChange.remove(prefix), deadlineNanos, callback);
             }
         });
+    }
+
+    /** A shard may lack an earlier removal of the quota. So the removal, which deletes nothing, is made again. */
+    private void refuseRemoval(
+            Caller caller, byte[] prefix, long deadlineNanos, Consumer<@Nullable ServiceException> callback) {
+        ServiceException absent =
+                new ServiceException(ServiceException.Kind.QUOTA_NOT_FOUND, "the prefix has no quota");
+        if (!Shards.of(served).isSharded()) {
+            callback.accept(absent);
+            return;
+        }
+        UserAdmin.change(
+                served,
+                new UserChange.OfQuota(QuotaChange.remove(prefix)),
+                caller.sender(),
+                deadlineNanos,
+                outcome -> callback.accept(Objects.requireNonNullElse(UserAdmin.failure(outcome), absent)));
     }
 
     private void change(
@@ -183,7 +201,7 @@ public final class QuotaAdmin {
             Consumer<@Nullable ServiceException> callback) {
         UserAdmin.change(served, new UserChange.OfQuota(change), caller.sender(), deadlineNanos, outcome -> {
             ServiceException failure = UserAdmin.failure(outcome);
-            audit.done(caller, action, ShownKey.shortened(change.prefix()) + terms, failure);
+            audit.done(caller, action, ShownKey.shortened(change.prefix()) + terms, outcome.isSaved() ? null : failure);
             callback.accept(failure);
         });
     }

@@ -121,7 +121,10 @@ public final class UserAdmin {
         UserChange change = new UserChange.Put(
                 name, disabled, rights.stream().map(Statuses::right).toList(), condition, force);
         String action = expected instanceof Expected.Absent ? "user-add" : "user-change";
-        change(caller, action, change, deadlineNanos, callback);
+        change(caller, action, change, deadlineNanos, (outcome, failure) -> {
+            User user = outcome.user();
+            callback.accept(user == null ? null : Statuses.of(user), failure);
+        });
     }
 
     /**
@@ -139,7 +142,7 @@ public final class UserAdmin {
         }
         change(served, change, new Sender(User.ADMIN_SECRET, 0, 0), deadlineNanos, outcome -> {
             ServiceException failure = failure(outcome);
-            if (failure == null) {
+            if (outcome.isSaved()) {
                 audit.done(User.ADMIN_SECRET, null, "user-add", name, null);
             }
             callback.accept(failure);
@@ -160,14 +163,15 @@ public final class UserAdmin {
      * Adds a secret.
      *
      * @param lifetime after which time it expires; null for never
-     * @return the secret. It is valid once the callback was called without a failure, and can never be read again
+     * @param callback receives whether the secret is saved, and the failure. It gets both if a shard lacks the secret
+     * @return the secret. It is valid once it is saved, and can never be read again
      */
     public NewSecret addSecret(
             Caller caller,
             String name,
             @Nullable Duration lifetime,
             long deadlineNanos,
-            Consumer<@Nullable ServiceException> callback) {
+            BiConsumer<Boolean, @Nullable ServiceException> callback) {
         String secret = Secret.generate(random);
         long lifetimeMicros = lifetime == null ? 0 : Math.max(1, lifetime.toNanos() / 1000);
         change(
@@ -175,7 +179,7 @@ public final class UserAdmin {
                 "secret-add",
                 new UserChange.AddSecret(name, Secret.id(secret), Secret.hash(secret), lifetimeMicros),
                 deadlineNanos,
-                callback);
+                (outcome, failure) -> callback.accept(outcome.isSaved(), failure));
         return new NewSecret(Secret.text(Secret.id(secret)), secret);
     }
 
@@ -191,7 +195,7 @@ public final class UserAdmin {
             UserChange change,
             long deadlineNanos,
             Consumer<@Nullable ServiceException> callback) {
-        change(caller, action, change, deadlineNanos, (user, failure) -> callback.accept(failure));
+        change(caller, action, change, deadlineNanos, (_, failure) -> callback.accept(failure));
     }
 
     private void change(
@@ -199,13 +203,12 @@ public final class UserAdmin {
             String action,
             UserChange change,
             long deadlineNanos,
-            BiConsumer<@Nullable UserStatus, @Nullable ServiceException> callback) {
+            BiConsumer<UserOutcome, @Nullable ServiceException> callback) {
         caller.require(Permission.ADMIN);
         change(served, change, caller.sender(), deadlineNanos, outcome -> {
             ServiceException failure = failure(outcome);
-            audit.done(caller, action, change.name(), failure);
-            User user = outcome.user();
-            callback.accept(user == null ? null : Statuses.of(user), failure);
+            audit.done(caller, action, change.name(), outcome.isSaved() ? null : failure);
+            callback.accept(outcome, failure);
         });
     }
 

@@ -225,6 +225,12 @@ public final class MapKeeper implements ShardPlaces {
     }
 
     @Override
+    public boolean isPlanned(int shard) {
+        Job job = catalogue().jobOf(shard);
+        return job != null && job.child() == shard && job.step() == Job.Step.FLUSH;
+    }
+
+    @Override
     public Restored restored(int shard) {
         Catalogue.Listed row = unreadable ? null : catalogue().listed(shard);
         if (row == null) {

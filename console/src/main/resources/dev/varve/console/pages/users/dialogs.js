@@ -35,17 +35,17 @@ function rightFields() {
   return { body: [field('Right', kind), prefixField], right };
 }
 
-/** @param {string} name @param {string} secret */
-const showSecret = (name, secret) => dialog({
+/** @param {string} name @param {string} secret @param {string} warning names the shards that lack the secret */
+const showSecret = (name, secret, warning) => dialog({
   title: `New secret of ${name}`,
-  body: [note('warn', 'Copy the secret now. It is never shown again.'),
+  body: [note('warn', 'Copy the secret now. It is never shown again.'), warning && note('warn', warning),
     h('div', 'command', h('pre', { 'data-secret': '' }, secret), copyButton(secret, 'Copy the secret'))],
 });
 
 /** @param {string} name */
 export async function newSecret(name) {
   const expires = durationInput();
-  let secret = '';
+  let [secret, warning] = ['', ''];
   await dialog({
     title: `New secret for ${name}`,
     submit: 'Create secret',
@@ -54,16 +54,16 @@ export async function newSecret(name) {
       call: { method: 'POST', path: `${pathOf(name)}/secrets`, query: { expires: expires.value || null } },
       varve: words('secret', name, expires.value ? { expires: expires.value } : {}),
     }),
-    async run({ call }) { ({ secret } = await json(call)); },
+    async run({ call }) { ({ secret, warning = '' } = await json(call)); },
   });
-  if (secret) await showSecret(name, secret);
+  if (secret) await showSecret(name, secret, warning);
 }
 
 /** Returns the name of the new user, or ''. */
 export async function addUser() {
   const name = keyInput({ required: true, pattern: '[a-z0-9._\\-]{1,64}' });
   const { body, right } = rightFields();
-  let [created, secret] = ['', ''];
+  let [created, secret, warning] = ['', '', ''];
   await dialog({
     title: 'Add user',
     submit: 'Add user',
@@ -82,10 +82,10 @@ export async function addUser() {
         await json(call).catch((error) => { throw error.status === 412 ? new Error('This user exists.') : error; });
       }
       created = wanted;
-      ({ secret } = await json({ method: 'POST', path: `${call.path}/secrets` }));
+      ({ secret, warning = '' } = await json({ method: 'POST', path: `${call.path}/secrets` }));
     },
   });
-  if (secret) await showSecret(created, secret);
+  if (secret) await showSecret(created, secret, warning);
   return created;
 }
 
