@@ -8,6 +8,7 @@ import java.net.Socket;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 
 /**
@@ -23,18 +24,29 @@ public final class FaultProxy implements AutoCloseable {
     private final Flow toTarget;
     private final Flow fromTarget;
     private final Set<Connection> connections = ConcurrentHashMap.newKeySet();
+    private volatile Supplier<Tap> taps = () -> (toTarget, piece) -> {};
     private volatile boolean refusing;
     private volatile boolean closed;
+
+    /** Sees the data of one connection. */
+    @FunctionalInterface
+    public interface Tap {
+
+        /** Sees a frame or piece before it meets the conditions of its direction. That direction waits meanwhile. */
+        void see(boolean toTarget, byte[] piece);
+    }
 
     /** The two ends of a connection. */
     private static final class Connection {
 
         final Socket from;
         final Socket to = new Socket();
+        final Tap tap;
         volatile boolean silent;
 
-        Connection(Socket from) {
+        Connection(Socket from, Tap tap) {
             this.from = from;
+            this.tap = tap;
         }
 
         void reset() {
@@ -78,6 +90,11 @@ public final class FaultProxy implements AutoCloseable {
         fromTarget.set(conditions);
     }
 
+    /** Gives each new connection a tap. */
+    public void tap(Supplier<Tap> newTap) {
+        taps = newTap;
+    }
+
     /** Sets whether new connections are reset. */
     public void refuse(boolean refuse) {
         refusing = refuse;
@@ -114,8 +131,12 @@ public final class FaultProxy implements AutoCloseable {
     }
 
     private void connect(Socket from) {
-        Connection connection = new Connection(from);
+        Connection connection = new Connection(from, taps.get());
         connections.add(connection);
+        if (refusing) { // It was accepted just before, and so it has missed a reset.
+            end(connection);
+            return;
+        }
         try {
             connection.to.connect(target);
             from.setTcpNoDelay(true);
@@ -130,7 +151,11 @@ public final class FaultProxy implements AutoCloseable {
 
     private void pass(Flow flow, Connection connection, Socket from, Socket to) {
         try {
-            flow.pass(from.getInputStream(), to.getOutputStream(), () -> connection.silent);
+            flow.pass(
+                    from.getInputStream(),
+                    to.getOutputStream(),
+                    piece -> connection.tap.see(flow == toTarget, piece),
+                    () -> connection.silent);
             if (connection.silent) {
                 return; // The other side must not notice.
             }

@@ -10,6 +10,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
 /** One direction of all connections through a proxy. Thread-safe. */
@@ -80,10 +81,12 @@ public final class Flow {
     /**
      * Forwards all data until the end of the stream.
      *
+     * @param tap sees each piece first
      * @param silent when this returns true, all data is dropped
      * @throws ResetException if the connection must be reset
      */
-    void pass(InputStream in, OutputStream out, BooleanSupplier silent) throws IOException, InterruptedException {
+    void pass(InputStream in, OutputStream out, Consumer<byte[]> tap, BooleanSupplier silent)
+            throws IOException, InterruptedException {
         byte[] buffer = new byte[PIECE_BYTES];
         boolean first = true;
         while (true) {
@@ -91,6 +94,7 @@ public final class Flow {
             if (piece.length == 0) {
                 return;
             }
+            tap.accept(piece);
             // The first frame identifies the sender. A repetition of it would not be a repeated message.
             boolean twice = admit(piece.length, !first);
             if (silent.getAsBoolean()) {

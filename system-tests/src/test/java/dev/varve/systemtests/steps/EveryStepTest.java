@@ -1,0 +1,204 @@
+package dev.varve.systemtests.steps;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import dev.varve.sharding.catalogue.Job;
+import dev.varve.systemtests.steps.Disturbance.Kind;
+import dev.varve.testkit.Seeds;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Disturbs each procedure at each of its steps. No list of steps is kept: a run without a disturbance finds them.
+ *
+ * <p>A <em>row</em> is a procedure, a step and a disturbance. There are thousands, so the seed draws them.
+ *
+ * <ul>
+ *   <li>{@code -Dvarve.steps.rows=N} sets their number.
+ *   <li>{@code "-Dvarve.steps.only=ROW;ROW"} runs the rows that a failure has named.
+ *   <li>{@code -Dvarve.steps.log=true} shows the logs of the nodes.
+ * </ul>
+ */
+@Tag("proof")
+@Timeout(value = 1, unit = TimeUnit.HOURS)
+class EveryStepTest {
+
+    /** A trial mostly waits. */
+    private static final int AT_ONCE = Integer.getInteger("varve.steps.at-once", 3);
+
+    /** These rows have found faults, and are part of each run. */
+    private static final List<String> KNOWN_ROWS = List.of(
+            "move | SWAP: configuration 1 of shard 1 | partition with resets of ac",
+            "split | WRITE: answer to entry 1 of shard 1 | loss of ab",
+            "change of users | users 1 of the root | partition with resets of ab",
+            "spanning write | prepare 1 of shard 2 | wipe of c",
+            "transfer of a shard | timeout-now 1 of shard 1 | slow disks and kill of b");
+
+    private static final List<Logger> LOGGERS = Stream.of("ROOT", "com.alipay.sofa.jraft", "varve.audit")
+            .map(name -> (Logger) LoggerFactory.getLogger(name))
+            .toList();
+    private static final Map<Logger, Level> LEVELS = new HashMap<>();
+
+    private record Row(Procedure procedure, String step, Disturbance disturbance) {
+
+        static Row parse(String text) {
+            String[] parts = text.strip().split(" \\| ", 3);
+            Procedure procedure = named(List.of(Procedure.values()), parts[0]);
+            return new Row(procedure, parts[1], named(Disturbance.all(procedure), parts[2]));
+        }
+
+        private static <T> T named(List<T> all, String name) {
+            return all.stream()
+                    .filter(each -> each.toString().equals(name))
+                    .findFirst()
+                    .orElseThrow(() -> new IllegalArgumentException("'" + name + "' is none of " + all));
+        }
+
+        @Override
+        public String toString() {
+            return procedure + " | " + step + " | " + disturbance;
+        }
+    }
+
+    @TempDir
+    Path directory;
+
+    private final long seed = Seeds.fresh();
+    private final BlockingQueue<Layout> layouts = new LinkedBlockingQueue<>();
+
+    @BeforeAll
+    static void silenceTheNodes() {
+        for (Logger logger : Boolean.getBoolean("varve.steps.log") ? List.<Logger>of() : LOGGERS) {
+            LEVELS.put(logger, logger.getLevel());
+            logger.setLevel(Level.OFF);
+        }
+    }
+
+    @AfterAll
+    static void restoreTheLog() {
+        LEVELS.forEach(Logger::setLevel);
+    }
+
+    @Test
+    void eachProcedureSurvivesADisturbanceAtEachStep() throws Exception {
+        String only = System.getProperty("varve.steps.only", "");
+        List<Row> rows = only.isEmpty()
+                ? draw(findSteps())
+                : Stream.of(only.split(";", -1)).map(Row::parse).toList();
+        AtomicInteger ended = new AtomicInteger();
+        List<String> outcomes = inParallel(rows, row -> () -> {
+            long began = System.nanoTime();
+            String outcome = attempt(row);
+            System.out.printf(
+                    "%d of %d, %d s: %s: %s%n",
+                    ended.incrementAndGet(),
+                    rows.size(),
+                    TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - began),
+                    row,
+                    outcome);
+            return outcome.startsWith("FAILED") ? row + ": " + outcome : outcome;
+        });
+        assertThat(outcomes.stream().filter(outcome -> outcome.contains("FAILED")))
+                .as("the failed rows, with seed " + seed)
+                .isEmpty();
+        assertThat(outcomes).as("how the rows have ended").contains(Trial.End.HELD.name());
+    }
+
+    private String attempt(Row row) throws Exception {
+        try {
+            return inTrial(
+                    row.procedure, trial -> trial.run(row.step, row.disturbance).name());
+        } catch (AssertionError | RuntimeException e) {
+            return "FAILED: " + e;
+        }
+    }
+
+    /** Returns the steps of all procedures. Each step of a job must be among them. */
+    private Map<Procedure, List<String>> findSteps() throws Exception {
+        Map<Procedure, List<String>> steps = new ConcurrentSkipListMap<>();
+        var _ = inParallel(List.of(Procedure.values()), procedure -> () -> {
+            List<String> found = inTrial(procedure, Trial::findSteps);
+            System.out.printf("%s has %d steps%n", procedure, found.size());
+            assertThat(found).as("the steps of " + procedure).isNotEmpty();
+            return steps.put(procedure, found);
+        });
+        List<String> all = steps.values().stream().flatMap(List::stream).toList();
+        for (Job.Step step : EnumSet.complementOf(EnumSet.of(Job.Step.DONE, Job.Step.CANCELLED))) {
+            assertThat(all)
+                    .as("no procedure reaches the step %s: add one to Procedure", step)
+                    .anyMatch(name -> name.startsWith(step + ": "));
+        }
+        return steps;
+    }
+
+    /** Draws rows. The procedures and the kinds of disturbances take turns, and no step comes twice before the others. */
+    private List<Row> draw(Map<Procedure, List<String>> steps) {
+        Random random = new Random(seed);
+        List<Procedure> procedures = new ArrayList<>(steps.keySet());
+        Collections.shuffle(procedures, random);
+        List<Row> rows = new ArrayList<>(KNOWN_ROWS.stream().map(Row::parse).toList());
+        Map<Procedure, List<String>> left = new HashMap<>();
+        int count = Integer.getInteger("varve.steps.rows", 12);
+        for (int turn = 0; rows.size() < count; turn++) {
+            if (left.values().stream().allMatch(List::isEmpty)) {
+                steps.forEach((procedure, all) -> left.put(procedure, new ArrayList<>(all)));
+            }
+            Procedure procedure = procedures.get(turn % procedures.size());
+            List<String> open = left.getOrDefault(procedure, List.of());
+            List<Disturbance> ways = Disturbance.of(Kind.values()[random.nextInt(Kind.values().length)], procedure);
+            if (!open.isEmpty() && !ways.isEmpty()) {
+                String step = open.remove(random.nextInt(open.size()));
+                rows.add(new Row(procedure, step, ways.get(random.nextInt(ways.size()))));
+            }
+        }
+        return rows;
+    }
+
+    private <T> T inTrial(Procedure procedure, Function<Trial, T> work) throws Exception {
+        Layout layout = layouts.poll() instanceof Layout free
+                ? free
+                : Layout.build(Files.createTempDirectory(directory, "nodes"));
+        try (Trial trial = new Trial(layout, procedure, Files.createTempDirectory(directory, "trial"), seed)) {
+            return work.apply(trial);
+        } finally {
+            layouts.add(layout);
+        }
+    }
+
+    private static <T, R> List<R> inParallel(List<T> items, Function<T, Callable<R>> task) throws Exception {
+        try (ExecutorService threads = Executors.newFixedThreadPool(AT_ONCE)) {
+            List<R> results = new ArrayList<>();
+            for (Future<R> result : threads.invokeAll(items.stream().map(task).toList())) {
+                results.add(result.get());
+            }
+            return results;
+        }
+    }
+}

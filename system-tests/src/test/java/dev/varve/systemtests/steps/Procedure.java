@@ -1,0 +1,184 @@
+package dev.varve.systemtests.steps;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.protocol.ShardJob;
+import dev.varve.sharding.catalogue.Job;
+import dev.varve.systemtests.steps.Machine.Answer;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+
+/** What a cluster does in several steps. {@link Layout} has the roles of the nodes. */
+enum Procedure {
+    ENABLING(0) {
+        @Override
+        void run(Trial trial) {
+            job(trial, "enable?confirm=true");
+        }
+    },
+    SPLIT(1) {
+        @Override
+        void run(Trial trial) {
+            job(trial, "split?key=f");
+        }
+    },
+    MOVE(1) {
+        @Override
+        void run(Trial trial) {
+            job(trial, "move?shard=1&from=c&to=d");
+        }
+    },
+    MOVE_OF_THE_LEADER(1) {
+        @Override
+        void run(Trial trial) {
+            job(trial, "move?shard=1&from=b&to=d");
+        }
+    },
+    CANCELLED_MOVE(1) {
+        @Override
+        void run(Trial trial) {
+            job(trial, "move?shard=1&from=c&to=d");
+            var _ = trial.cluster.node("d").administer("POST /v1/shards/cancel?job=" + trial.job, "");
+        }
+    },
+    REFILL(2, "c") {
+        @Override
+        void run(Trial trial) {
+            trial.cluster.start(lost);
+        }
+    },
+    DRAIN(2) {
+        @Override
+        void run(Trial trial) {
+            var _ = trial.cluster.node("d").administer("PUT /v1/shards/drained?id=c", "");
+        }
+    },
+    CHANGE_OF_VOTERS(0) {
+        @Override
+        void run(Trial trial) {
+            var _ = trial.cluster.node("b").administer("POST /v1/cluster/members/d/promote", "");
+        }
+    },
+    TRANSFER_OF_THE_ROOT(0) {
+        @Override
+        void run(Trial trial) {
+            var _ = trial.cluster.node("d").administer("POST /v1/cluster/transfer-leadership?to=b", "");
+        }
+    },
+    TRANSFER_OF_A_SHARD(1) {
+        @Override
+        void run(Trial trial) {
+            var _ = trial.cluster.handOver(1, "a");
+        }
+    },
+    SPANNING_WRITE(1) {
+        @Override
+        void run(Trial trial) {
+            var _ = trial.clients.write("d", Clients.PAIR);
+        }
+    },
+    SPANNING_READ_OF_KEYS(2) {
+        @Override
+        void run(Trial trial) {
+            trial.clients.multiGet("a");
+        }
+    },
+    SPANNING_READ_OF_A_RANGE(2) {
+        @Override
+        void run(Trial trial) {
+            trial.clients.list("a");
+        }
+    },
+    CHANGE_OF_USERS(0) {
+        @Override
+        void run(Trial trial) {
+            Answer removal = trial.cluster.node("b").administer("DELETE /v1/users/app", "");
+            if (removal.isSuccess() && trial.cluster.wiped().size() < 2) { // A recovery may bring the user back.
+                checkRemoved(trial);
+            }
+        }
+
+        @Override
+        void check(Trial trial) {
+            trial.cluster.until("the user is removed", () -> {
+                int status = trial.cluster
+                        .node("b")
+                        .administer("DELETE /v1/users/app", "")
+                        .status();
+                return status == 204 || status == 404;
+            });
+            checkRemoved(trial);
+        }
+
+        private void checkRemoved(Trial trial) {
+            for (String line : List.of("GET /v1/key?key=t/key", "PUT /v1/key?key=user", "PUT /v1/key?key=app")) {
+                for (Machine node : trial.cluster.running()) {
+                    assertThat(node.call(line + "&timeout=1s", trial.layout.secret(), ""))
+                            .as("%s of the removed user through %s", line, node.name)
+                            .matches(answer -> !answer.isSuccess());
+                }
+            }
+        }
+    },
+    BACKUP(1) {
+        @Override
+        void run(Trial trial) {
+            trial.backups.create();
+        }
+
+        @Override
+        void check(Trial trial) {
+            trial.backups.check();
+        }
+    },
+    RECOVERY_OF_A_SHARD(2, "b", "d") {
+        @Override
+        void run(Trial trial) {
+            recover(trial, "a", 2);
+        }
+    },
+    RECOVERY_OF_THE_ROOT(0, "a", "b") {
+        @Override
+        void run(Trial trial) {
+            recover(trial, "c", 0);
+        }
+    };
+
+    /** The group whose leader matters most. */
+    final int group;
+
+    /** The nodes that have lost their disks before the procedure begins. */
+    @SuppressWarnings("ImmutableEnumChecker") // Set.of
+    final Set<String> lost;
+
+    Procedure(int group, String... lost) {
+        this.group = group;
+        this.lost = Set.of(lost);
+    }
+
+    /** Asks for the procedure, once. That may fail, and the procedure may go on afterwards. */
+    abstract void run(Trial trial);
+
+    /** Checks the result when the cluster is whole again. A job that was accepted must be done, unless it lost a node. */
+    void check(Trial trial) {
+        Job job = trial.cluster.catalogue().job(trial.job);
+        if (trial.job != 0 && this != CANCELLED_MOVE && trial.cluster.wiped().isEmpty()) {
+            assertThat(job).as("the job").isNotNull().extracting(Job::step).isEqualTo(Job.Step.DONE);
+        }
+    }
+
+    static void job(Trial trial, String request) {
+        Answer answer = trial.cluster.node("d").administer("POST /v1/shards/" + request, "");
+        trial.job = answer.isSuccess() ? ShardJob.parse(answer.body()).number() : 0;
+    }
+
+    static void recover(Trial trial, String node, int group) {
+        var _ = trial.cluster.node(node).administer("POST /v1/shards/recover?confirm=true&from=c&shard=" + group, "");
+    }
+
+    @Override
+    public String toString() {
+        return name().toLowerCase(Locale.ROOT).replace('_', ' ');
+    }
+}
