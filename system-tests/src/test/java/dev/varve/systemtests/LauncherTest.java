@@ -46,7 +46,7 @@ class LauncherTest {
         Files.writeString(build.resolveSibling("current"), "build-1\n");
         Path jdk = Files.createDirectories(directory.resolve("jdk/bin"));
         for (String tool : List.of("java", "javac")) {
-            Files.writeString(jdk.resolve(tool), "#!/bin/sh\nprintf '%s\\n' \"$@\" \"signal $_JAVA_SR_SIGNUM\"\n");
+            Files.writeString(jdk.resolve(tool), "#!/bin/sh\nprintf '%s\\n' \"$@\"\n");
             assertThat(jdk.resolve(tool).toFile().setExecutable(true)).isTrue();
         }
         Files.writeString(directory.resolve("jdk/release"), "JAVA_VERSION=\"25\"\n");
@@ -457,12 +457,6 @@ class LauncherTest {
                 .doesNotContain("-XX:TieredStopAtLevel=1");
         assertThat(launch(Map.of("VARVE_JAVA_OPTS", "-Xmx128m"), "restore"))
                 .containsSubsequence("-Xmx320m", "-Xmx128m");
-    }
-
-    /** Flight Recorder finds no thread of a node of a cluster otherwise. */
-    @Test
-    void theJvmDoesNotUseTheSignalThatJRaftTakes() throws Exception {
-        assertThat(launch(Map.of(), "server")).endsWith("signal 50");
     }
 
     /** The JVM passes over a cache that was made with another boot class path. */

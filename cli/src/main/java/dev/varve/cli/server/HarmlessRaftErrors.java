@@ -26,6 +26,9 @@ final class HarmlessRaftErrors {
     /** A leader has stepped down before its first entry, or a change of members, was committed. */
     private static final String STEPPED_DOWN = "Fail to run ConfigurationChangeDone, status: Status[EPERM";
 
+    /** The module {@code replication} names this missing class so that JRaft leaves SIGUSR2 to the JVM. */
+    private static final String NO_SIGNAL_HANDLER = "dev.varve.replication.raft.NoSignalHandler";
+
     private HarmlessRaftErrors() {}
 
     static boolean includes(ILoggingEvent error) {
@@ -35,7 +38,7 @@ final class HarmlessRaftErrors {
             return true;
         }
         for (IThrowableProxy cause = error.getThrowableProxy(); cause != null; cause = cause.getCause()) {
-            if (isStop(cause)) {
+            if (isStop(cause) || String.valueOf(cause.getMessage()).contains(NO_SIGNAL_HANDLER)) {
                 return true;
             }
         }
