@@ -1,5 +1,6 @@
 package dev.varve.replication.raft;
 
+import com.alipay.sofa.jraft.Closure;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.conf.Configuration;
 import com.alipay.sofa.jraft.entity.PeerId;
@@ -14,6 +15,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** Changes the members and the leader of a Raft group. Only the leader can do this. Thread-safe. */
@@ -68,7 +70,7 @@ public final class GroupChanges {
             // JRaft treats a member's answers as those of a learner until the member reconnects, and closes the
             // connection of a learner that becomes a voter. Therefore the learner is removed first, and then added with
             // all its data.
-            change(without(now, joining.getIp()), trouble -> {
+            dismiss(joining.getIp(), trouble -> {
                 if (trouble == null) {
                     admit(memberId, true, connected, attempts, begun, callback);
                 } else {
@@ -76,10 +78,8 @@ public final class GroupChanges {
                 }
             });
         } else {
-            Configuration wanted = without(now, joining.getIp());
-            var _ = votes ? wanted.addPeer(joining) : wanted.addLearner(joining);
             node.getOptions().setCatchupMargin(catchUpMargin());
-            node.changePeers(wanted, status -> {
+            StoreException refusal = change(members -> with(members, joining, votes), status -> {
                 boolean slow = status.getRaftError() == RaftError.ECATCHUP;
                 if (slow && attempts > 1 && connected.getAsBoolean()) {
                     admit(memberId, votes, connected, attempts - 1, begun, callback);
@@ -87,7 +87,11 @@ public final class GroupChanges {
                     callback.accept(failure(status));
                 }
             });
-            begun.run();
+            if (refusal == null) {
+                begun.run();
+            } else {
+                callback.accept(refusal);
+            }
         }
     }
 
@@ -99,11 +103,9 @@ public final class GroupChanges {
      * @param callback receives null once the change is made, or why it is not
      */
     public void dismiss(String name, Consumer<@Nullable StoreException> callback) {
-        Configuration now = current();
-        if (now == null) {
-            callback.accept(notLeading());
-        } else {
-            change(without(now, name), callback);
+        StoreException refusal = change(members -> without(members, name), status -> callback.accept(failure(status)));
+        if (refusal != null) {
+            callback.accept(refusal);
         }
     }
 
@@ -141,13 +143,23 @@ public final class GroupChanges {
         }
     }
 
-    private void change(Configuration wanted, Consumer<@Nullable StoreException> callback) {
-        if (wanted.isEmpty()) {
-            callback.accept(
-                    new StoreException(Kind.INVALID_ARGUMENT, "cannot remove the last voting member of a cluster"));
-            return;
-        }
-        node.changePeers(wanted, status -> callback.accept(failure(status)));
+    /**
+     * Begins a change, or returns why not. JRaft takes the whole new list of members. So the list is made under the
+     * lock of the node; otherwise it could undo a change that has ended in between.
+     */
+    private @Nullable StoreException change(UnaryOperator<Configuration> edit, Closure done) {
+        return node.<@Nullable StoreException>exclusively(() -> {
+            Configuration now = current();
+            if (now == null) {
+                return notLeading();
+            }
+            Configuration wanted = edit.apply(now);
+            if (wanted.isEmpty()) {
+                return new StoreException(Kind.INVALID_ARGUMENT, "cannot remove the last voting member of a cluster");
+            }
+            node.changePeers(wanted, done);
+            return null;
+        });
     }
 
     private static StoreException notLeading() {
@@ -189,6 +201,12 @@ public final class GroupChanges {
         } catch (IllegalStateException e) {
             return null; // JRaft answers only on the leader.
         }
+    }
+
+    private static Configuration with(Configuration members, PeerId joining, boolean votes) {
+        Configuration wanted = without(members, joining.getIp());
+        var _ = votes ? wanted.addPeer(joining) : wanted.addLearner(joining);
+        return wanted;
     }
 
     private static Configuration without(Configuration members, String name) {

@@ -3,6 +3,7 @@ package dev.varve.replication.raft;
 import com.alipay.sofa.jraft.ReplicatorGroup;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.conf.ConfigurationEntry;
+import com.alipay.sofa.jraft.core.BallotBox;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.core.Replicator;
 import com.alipay.sofa.jraft.core.ReplicatorType;
@@ -10,6 +11,7 @@ import com.alipay.sofa.jraft.core.State;
 import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.error.RaftError;
+import com.alipay.sofa.jraft.option.NodeOptions;
 import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
@@ -41,7 +43,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * JRaft's node, corrected so that a majority of voters always elects a leader. JRaft 1.4.1 stays without one in three
+ * JRaft's node, corrected so that a majority of voters always elects a leader. JRaft 1.4.1 stays without one in four
  * cases:
  *
  * <ol>
@@ -51,13 +53,13 @@ import org.jspecify.annotations.Nullable;
  * <li>A learner starts without an election timer, and does not get one when it becomes a voter.
  * <li>A node refuses the pre-vote of a candidate that is missing from its own configuration. But a new member counts as
  *     caught up while it lacks some entries, so its vote may be needed before it knows any member.
+ * <li>A leader dies when only the voter that it removes has the last entry of the change. That voter refuses the
+ *     shorter logs of the others, who still need its vote, and it cannot stand itself.
  * </ol>
  *
- * <p>{@link #watchElectionTimer} cures the first two cases, and {@link #handlePreVoteRequest} the third. Neither skips
- * the pre-vote, so a node that is cut off still cannot depose a leader. {@link #restoreReplicators} corrects a leader
- * that forgets members. {@link #transferLeadershipTo} applies the entries in flight before a transfer.
- * {@link #handleReadIndexRequest} keeps reads linearizable while the voters change.
- * {@link #handleRequestVoteRequest} halves the syncs of a vote. Thread-safe.
+ * <p>{@link #watchElectionTimer} cures the first two cases, {@link #handlePreVoteRequest} the third, and
+ * {@link #excuseShorterLog} the fourth. None skips the pre-vote, so a node that is cut off still cannot depose a
+ * leader. The other corrections are described at their methods. Thread-safe.
  */
 final class RaftNode extends NodeImpl {
 
@@ -90,6 +92,11 @@ final class RaftNode extends NodeImpl {
     private static final Field VOTE_STORAGE = field(NodeImpl.class, "metaStorage");
 
     private static final Field VOTED_FOR = field(NodeImpl.class, "votedId");
+
+    /** Nor can the commit index be lowered. */
+    private static final Field BALLOT_BOX = field(NodeImpl.class, "ballotBox");
+
+    private static final Field COMMIT_INDEX = field(BallotBox.class, "lastCommittedIndex");
 
     private final EntryMemory.Part memory;
     private final ReadLease lease;
@@ -140,6 +147,27 @@ final class RaftNode extends NodeImpl {
             return field;
         } catch (NoSuchFieldException e) {
             throw new LinkageError("this version of JRaft is not supported", e);
+        }
+    }
+
+    /**
+     * Starts the node. If its newest configuration has one voter, JRaft takes the whole log as committed. That is true
+     * only for that voter, outside a joint consensus, and it leads by now. Any other node may have entries that will be
+     * replaced, and would announce them as committed if it became the leader.
+     */
+    @Override
+    public boolean init(NodeOptions options) {
+        if (!super.init(options)) {
+            return false;
+        }
+        writeLock.lock();
+        try {
+            if (getNodeState() == State.STATE_FOLLOWER) {
+                write(COMMIT_INDEX, read(BALLOT_BOX, this), getLastAppliedLogIndex());
+            }
+            return true;
+        } finally {
+            writeLock.unlock();
         }
     }
 
@@ -202,22 +230,35 @@ final class RaftNode extends NodeImpl {
     /**
      * Refuses a round that JRaft would count wrongly ({@code readLeader}); the caller tries again. JRaft asks only the
      * new voters of a joint consensus, although the old ones may have elected another leader. It also counts a leader
-     * that is no longer among the voters. Both states last for one commit.
+     * that is no longer among the voters. And the only voter answers with its commit index at once, although it may
+     * not know yet what its predecessor has committed. Each state lasts for one commit.
      */
     @Override
     public void handleReadIndexRequest(ReadIndexRequest request, RpcResponseClosure<ReadIndexResponse> done) {
         readLock.lock();
         try {
-            ConfigurationEntry members = (ConfigurationEntry) read(MEMBERS, this);
-            if (getNodeState() == State.STATE_LEADER
-                    && !(members.isStable() && members.getConf().contains(getServerId()))) {
+            ConfigurationEntry members = members();
+            boolean leads = getNodeState() == State.STATE_LEADER;
+            if (leads && !(members.isStable() && members.getConf().contains(getServerId()))) {
                 done.run(new Status(RaftError.EAGAIN, "the voters are being changed"));
+            } else if (leads && members.getConf().size() == 1 && hasOlderUncommittedEntries()) {
+                done.run(new Status(RaftError.EAGAIN, "the new leader has not committed an entry yet"));
             } else {
                 super.handleReadIndexRequest(request, done);
             }
         } finally {
             readLock.unlock();
         }
+    }
+
+    private boolean hasOlderUncommittedEntries() {
+        long term = logManager().getTerm(getLastCommittedIndex() + 1); // 0 if there is no such entry.
+        return term != 0 && term != vote.term();
+    }
+
+    /** Needs the lock of the node. */
+    private ConfigurationEntry members() {
+        return (ConfigurationEntry) read(MEMBERS, this);
     }
 
     /** JRaft refuses a transfer during a change of members. Applying that change also needs the write lock. */
@@ -291,6 +332,14 @@ final class RaftNode extends NodeImpl {
         }
     }
 
+    private static void write(Field field, Object owner, Object value) {
+        try {
+            field.set(owner, value);
+        } catch (IllegalAccessException e) {
+            throw new LinkageError("this version of JRaft is not supported", e);
+        }
+    }
+
     /**
      * Makes a follower that hears no leader forget that leader and its lease, and restarts its election timer. Called
      * periodically. May wait for the lock of the node.
@@ -357,19 +406,20 @@ final class RaftNode extends NodeImpl {
      * and answers. It also handles all other requests.
      */
     @Override
-    public Message handleRequestVoteRequest(RequestVoteRequest request) {
-        PeerId candidate = PeerId.parsePeer(request.getServerId());
-        LogId candidateLog = new LogId(request.getLastLogIndex(), request.getLastLogTerm());
+    public Message handleRequestVoteRequest(RequestVoteRequest received) {
+        PeerId candidate = PeerId.parsePeer(received.getServerId());
+        RequestVoteRequest request;
         writeLock.lock();
         try {
+            request = excuseShorterLog(received);
             if (candidate != null
                     && getNodeState().isActive()
                     && request.getTerm() > vote.term()
-                    && candidateLog.compareTo(logManager().getLastLogId(false)) >= 0
+                    && lastLogId(request).compareTo(logManager().getLastLogId(false)) >= 0
                     && ((RaftMetaStorage) read(VOTE_STORAGE, this)).setTermAndVotedFor(request.getTerm(), candidate)) {
                 STEP_DOWN.invoke(
                         this, request.getTerm(), new Status(RaftError.EHIGHERTERMRESPONSE, "Voted in a newer term."));
-                VOTED_FOR.set(this, candidate);
+                write(VOTED_FOR, this, candidate);
                 quietSinceNanos = ticker.nanos();
             }
         } catch (ReflectiveOperationException e) {
@@ -378,6 +428,47 @@ final class RaftNode extends NodeImpl {
             writeLock.unlock();
         }
         return super.handleRequestVoteRequest(request);
+    }
+
+    /**
+     * Lets a candidate's log count as equal to this node's, if it has the joint consensus by which this node leaves the
+     * voters. That entry is committed, since the next configuration follows it. So the candidate also needs a majority
+     * of the new voters, and they have every later entry that is committed.
+     */
+    private RequestVoteRequest excuseShorterLog(RequestVoteRequest request) {
+        readLock.lock();
+        try {
+            long newest = members().getId().getIndex();
+            if (!getNodeState().isActive() || members().contains(getServerId()) || newest <= getLastCommittedIndex()) {
+                return request;
+            }
+            ConfigurationEntry joint = logManager().getConfiguration(newest - 1);
+            if (!joint.getOldConf().contains(getServerId())
+                    || lastLogId(request).compareTo(joint.getId()) < 0) {
+                return request;
+            }
+            LogId own = logManager().getLastLogId(false);
+            return lastLogId(request).compareTo(own) >= 0
+                    ? request
+                    : request.toBuilder()
+                            .setLastLogIndex(own.getIndex())
+                            .setLastLogTerm(own.getTerm())
+                            .build();
+        } finally {
+            readLock.unlock();
+        }
+    }
+
+    private static LogId lastLogId(RequestVoteRequest candidate) {
+        return new LogId(candidate.getLastLogIndex(), candidate.getLastLogTerm());
+    }
+
+    /** Ignores a pre-vote that arrives after a leader was heard. JRaft would depose that leader, within its lease. */
+    @Override
+    public void handlePreVoteResponse(PeerId voter, long term, RequestVoteResponse response) {
+        if (getLeaderId() == null) {
+            super.handlePreVoteResponse(voter, term, response);
+        }
     }
 
     /** Asks for pre-votes now, if this node is a follower without a leader. May wait for the lock and for the disk. */
@@ -422,7 +513,7 @@ final class RaftNode extends NodeImpl {
      */
     @Override
     public Message handlePreVoteRequest(RequestVoteRequest request) {
-        Message answer = super.handlePreVoteRequest(request);
+        Message answer = super.handlePreVoteRequest(excuseShorterLog(request));
         if (answer instanceof RequestVoteResponse grant && grant.getGranted() && isLeader()) {
             return grant.toBuilder().setGranted(false).build();
         }
@@ -444,8 +535,6 @@ final class RaftNode extends NodeImpl {
 
     private boolean hasNewerLog(RequestVoteRequest candidate) {
         LogState own = log.state();
-        return new LogId(candidate.getLastLogIndex(), candidate.getLastLogTerm())
-                        .compareTo(new LogId(own.lastIndex(), own.lastTerm()))
-                > 0;
+        return lastLogId(candidate).compareTo(new LogId(own.lastIndex(), own.lastTerm())) > 0;
     }
 }

@@ -61,13 +61,24 @@ final class VoteMetaStorage implements RaftMetaStorage {
         return save(file.term(), name(candidate));
     }
 
-    /** Saves nothing if JRaft enters a term that {@link RaftNode} has just saved together with its vote. */
+    /**
+     * Saves nothing if JRaft enters a term that {@link RaftNode} has just saved together with its vote.
+     *
+     * @throws IllegalStateException if a term without a vote cannot be saved. JRaft would ignore the result, and accept
+     *     entries in that term. After a restart, an older leader could replace them
+     */
     @Override
     public boolean setTermAndVotedFor(long term, PeerId candidate) {
         if (node != null && candidate.equals(node.getServerId())) {
             return node.voteForItself(() -> save(term, name(candidate)));
         }
-        return (candidate.isEmpty() && term == file.term()) || save(term, name(candidate));
+        if (!candidate.isEmpty()) {
+            return save(term, name(candidate));
+        }
+        if (term != file.term() && !save(term, null)) {
+            throw new IllegalStateException("term " + term + " cannot be saved");
+        }
+        return true;
     }
 
     private static @Nullable String name(PeerId candidate) {

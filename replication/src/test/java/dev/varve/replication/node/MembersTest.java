@@ -3,15 +3,21 @@ package dev.varve.replication.node;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.Command;
+import dev.varve.commands.Consistency;
+import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
+import dev.varve.commands.Write;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.MemberChange;
 import dev.varve.replication.messages.Commands;
+import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.Frames;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -80,6 +86,42 @@ public class MembersTest {
                 return unready == null;
             });
             assertThat(told).noneMatch(each -> each.contains("failed to catch up"));
+        }
+    }
+
+    /** Slow syncs stretch the joint consensus, in which the leader refuses each round. */
+    @Test
+    void readsAndFailedConditionsWaitWhileTheVotersChange() throws Exception {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
+            String leader = cluster.awaitLeader(null);
+            String follower = cluster.other(leader);
+            byte[] absent = "absent".getBytes(UTF_8);
+            Command delete = Commands.of(new Write().ifExists(absent).delete(absent));
+            InProcessCluster.NAMES.forEach(name -> cluster.setSyncMillis(name, 200));
+            CompletableFuture<StoreException> removed = new CompletableFuture<>();
+            cluster.node(leader)
+                    .change(
+                            MemberChange.REMOVE,
+                            cluster.other(leader, follower),
+                            Sender.ANONYMOUS,
+                            soon(),
+                            removed::complete);
+
+            while (!removed.isDone()) {
+                List<CompletableFuture<StoreException>> reads = new ArrayList<>();
+                List<CompletableFuture<Outcome>> deletes = new ArrayList<>();
+                for (String name : List.of(leader, follower)) {
+                    Replica replica = cluster.node(name).replica();
+                    reads.add(new CompletableFuture<>());
+                    replica.awaitCurrent(Consistency.LINEARIZABLE, soon(), reads.getLast()::complete);
+                    deletes.add(new CompletableFuture<>());
+                    replica.submit(delete, Durability.MAJORITY, soon(), deletes.getLast()::complete);
+                }
+                assertThat(reads).allSatisfy(read -> assertThat(read.get()).isNull());
+                assertThat(deletes)
+                        .allSatisfy(each -> assertThat(each.get()).isInstanceOf(Outcome.ConditionFailed.class));
+            }
+            assertThat(removed.get()).isNull();
         }
     }
 

@@ -2,6 +2,7 @@ package dev.varve.replication.raft;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
@@ -229,6 +230,130 @@ class RaftNodeTest {
 
                 assertThat(refusal(leader, false)).isEqualTo("the voters are being changed");
             }
+        }
+    }
+
+    @Test
+    void theNewVotersAloneCommitNothingDuringAChange() throws Exception {
+        try (Cluster cluster = new Cluster("both", Cluster.CALM_MILLIS)) {
+            Cluster.Member old = foundPair(cluster);
+            Cluster.Member leader = cluster.leader();
+            cluster.crash(old, SimulatedFileSystem::killed);
+            leader.node().changes().dismiss(old.name(), _ -> {});
+
+            assertThatThrownBy(put(leader)::get).hasCauseInstanceOf(ProposalException.class);
+        }
+    }
+
+    @Test
+    void aNewLeaderConfirmsNoReadBeforeItsFirstCommit() throws Exception {
+        try (Cluster cluster = new Cluster("first", Cluster.CALM_MILLIS)) {
+            Cluster.Member successor = foundPair(cluster);
+            Cluster.Member before = cluster.leader();
+            try (Pause firstEntry = new Pause(before, 1, "LogManager")) {
+                Eventually.until(
+                        "the transfer begins", () -> before.node().changes().transfer(successor.name()) == null);
+                Eventually.until("it is elected", () -> firstEntry.isReached() && leads(successor));
+
+                assertThat(refusal(successor, false)).contains("has not committed any log entry at its term");
+            }
+        }
+    }
+
+    @Test
+    void aFollowerConfirmsAReadOnlyWhenItHasAppliedTheCommitIndex() throws Exception {
+        try (Cluster cluster = new Cluster("behind", Cluster.CALM_MILLIS)) {
+            cluster.found();
+            write(cluster);
+            cluster.awaitSame();
+            Cluster.Member leader = cluster.leader();
+            Cluster.Member follower = cluster.member(leader.name().equals("a") ? "b" : "a");
+            CompletableFuture<Long> seen = new CompletableFuture<>();
+            long revision;
+            try (Pause _ = new Pause(follower, 1, "LogManager")) {
+                revision = put(leader).get();
+                follower.node()
+                        .readIndex(
+                                false,
+                                trouble -> seen.complete(
+                                        trouble == null ? follower.state().visibleRevision() : -1));
+                for (int i = 0; i < 10; i++) { // The follower's round has time to end meanwhile.
+                    assertThat(confirmsRead(leader, false)).isTrue();
+                }
+            }
+
+            assertThat(seen.get()).isEqualTo(revision);
+        }
+    }
+
+    /** Its predecessor may have acknowledged entries that it has, but does not know as committed. */
+    @Test
+    void theOnlyVoterConfirmsNoReadBeforeItsFirstCommit() throws Exception {
+        try (Cluster cluster = new Cluster("heir", Cluster.CALM_MILLIS)) {
+            Cluster.Member heir = foundPair(cluster);
+            Cluster.Member before = cluster.leader();
+            Pause firstOwnEntry;
+            try (Pause newVoters = new Pause(heir, 2, "LogManager")) {
+                before.node().changes().dismiss(before.name(), _ -> {});
+                Eventually.until("the second entry has arrived", newVoters::isReached);
+                cluster.crash(before, SimulatedFileSystem::killed);
+                firstOwnEntry = new Pause(heir, 1, "LogManager");
+            }
+            try (firstOwnEntry) {
+                Eventually.until("it is elected", () -> firstOwnEntry.isReached() && leads(heir));
+
+                assertThat(refusal(heir, false)).isEqualTo("the new leader has not committed an entry yet");
+            }
+            Eventually.until("a read is confirmed after the commit", () -> confirmsRead(heir, false));
+        }
+    }
+
+    /** The leader sends an entry before its own disk has it. So only the leaving voter has the end of the change. */
+    @Test
+    void aLeavingVoterVotesForAShorterLogThatHasTheJointConsensus() throws Exception {
+        try (Cluster cluster = new Cluster("leaving", Cluster.CALM_MILLIS)) {
+            Cluster.Member leaving = foundPair(cluster);
+            Cluster.Member leader = cluster.leader();
+            write(cluster);
+            long joint = leader.state().log().lastIndex() + 1;
+            try (Pause newVoters = new Pause(leader, 2, "LogManager")) {
+                leader.node().changes().dismiss(leaving.name(), _ -> {});
+                Eventually.until(
+                        "it has the second entry",
+                        () -> newVoters.isReached() && leaving.state().log().durableIndex() > joint);
+                cutPower(cluster, leader, newVoters);
+            }
+            MemberStatus status = leaving.node().status();
+            assertThat(cluster.grantsVote(leaving, "x:1", status.term() + 1, status.term()))
+                    .as("without the joint consensus")
+                    .isFalse();
+
+            cluster.start(leader);
+
+            write(cluster);
+        }
+    }
+
+    @Test
+    void aLearnerOfTheOnlyVoterDoesNotTakeItsLogAsCommitted() throws Exception {
+        try (Cluster cluster = new Cluster("learner", Cluster.CALM_MILLIS)) {
+            Cluster.Member leader = found(cluster);
+            Cluster.Member learner = cluster.member("b");
+            cluster.start(learner);
+            cluster.takeIn(learner, false);
+            long lost = leader.state().log().lastIndex() + 1;
+            try (Pause pause = new Pause(leader, 1, "LogManager")) {
+                var _ = put(leader);
+                Eventually.until(
+                        "only the learner has the entry",
+                        () -> pause.isReached() && learner.state().log().durableIndex() == lost);
+                cutPower(cluster, leader, pause);
+            }
+            cluster.crash(learner, SimulatedFileSystem::killed);
+
+            cluster.start(learner);
+
+            assertThat(learner.node().status().commitIndex()).isLessThan(lost);
         }
     }
 

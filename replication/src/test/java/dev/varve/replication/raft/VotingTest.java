@@ -2,7 +2,10 @@ package dev.varve.replication.raft;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import dev.varve.testkit.CallKind;
 import dev.varve.testkit.CrashMode;
 import dev.varve.testkit.FaultPlan;
@@ -70,6 +73,46 @@ class VotingTest {
         }
     }
 
+    @Test
+    void aLeaderWhoseTermCannotBeSavedIsNotFollowed() throws Exception {
+        try (Cluster cluster = new Cluster("unfollowed", Cluster.CALM_MILLIS)) {
+            Cluster.Member voter = alone(cluster);
+            RaftNode raft = cluster.raftNode(voter);
+            AppendEntriesRequest heartbeat = AppendEntriesRequest.newBuilder()
+                    .setGroupId(cluster.name())
+                    .setServerId("x:1")
+                    .setPeerId(voter.memberId())
+                    .setTerm(TERM)
+                    .setPrevLogIndex(0)
+                    .setPrevLogTerm(0)
+                    .setCommittedIndex(0)
+                    .build();
+            failSyncs(voter);
+
+            assertThatThrownBy(() -> raft.handleAppendEntriesRequest(heartbeat, null))
+                    .hasMessage("term 100 cannot be saved");
+
+            Eventually.until("the node has failed", () -> voter.node().failure() != null);
+        }
+    }
+
+    @Test
+    void aPreVoteThatArrivesAfterTheLeaderWasHeardBeginsNoElection() throws Exception {
+        try (Cluster cluster = new Cluster("late", Cluster.CALM_MILLIS)) {
+            Cluster.Member follower = pair(cluster);
+            long term = follower.node().status().term();
+            RequestVoteResponse grant = RequestVoteResponse.newBuilder()
+                    .setTerm(term)
+                    .setGranted(true)
+                    .build();
+
+            cluster.raftNode(follower)
+                    .handlePreVoteResponse(RaftSettings.peer(cluster.member("a").memberId()), term, grant);
+
+            assertThat(follower.node().status().term()).isEqualTo(term);
+        }
+    }
+
     /** An election takes four syncs, which is sixteen election timeouts here. */
     @Test
     void aGroupWhoseSyncsTakeMuchLongerThanTheElectionTimeoutElects() throws Exception {
@@ -89,13 +132,19 @@ class VotingTest {
 
     /** Returns one of two voters. The other one is down, so the term changes only as the test asks. */
     private static Cluster.Member alone(Cluster cluster) throws Exception {
+        Cluster.Member voter = pair(cluster);
+        cluster.crash(cluster.member("a"), SimulatedFileSystem::killed);
+        return voter;
+    }
+
+    /** Founds a group of two voters, and returns the follower. */
+    private static Cluster.Member pair(Cluster cluster) throws Exception {
         Cluster.Member founder = cluster.member("a");
         Cluster.Member voter = cluster.member("b");
         cluster.startFounder(founder);
         cluster.start(voter);
         cluster.takeIn(voter, true);
         Cluster.put(founder.node(), "k".getBytes(UTF_8), new byte[1]).get();
-        cluster.crash(founder, SimulatedFileSystem::killed);
         return voter;
     }
 
