@@ -128,8 +128,8 @@ public final class GroupRequests {
                 new LeaderSequencer(sequencer, rounds, replica::leadingTerm, this::proposer, environment.ticker());
         this.room = resources.shared(WaitingRoom.class, () -> new WaitingRoom(resources::isShared));
         this.router = router(new Ways(transport, ValueLimits.of(store.options()).writeBytesMax()));
-        TimeRounds time = new TimeRounds(
-                overdue, decisions, transport, leader, answer -> replica.readIndex(false, answer), answerMillis);
+        TimeRounds time =
+                new TimeRounds(overdue, decisions, transport, leader, answer -> replica.readIndex(false, answer));
         this.timeRounds = new ReadRounds(time, answerMillis, environment.ticker(), transport::schedule);
         sequencer.expiry().start();
         sequencer.sweeper().start();

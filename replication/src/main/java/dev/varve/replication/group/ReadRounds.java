@@ -11,12 +11,14 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Lets many reads share a ReadIndex round. A read must not join a round that began before it. So reads that arrive
  * while {@value #ROUNDS_IN_FLIGHT} rounds are in flight all share the next one. A round fails if the leader changes or
- * does not answer in time. It is then repeated until the deadlines of its reads.
+ * does not answer in time. It is then repeated until the deadlines of its reads. A late success still counts, since on a
+ * slow disk no round may end in time.
  *
  * <p>Thread-safe.
  */
@@ -42,6 +44,10 @@ public final class ReadRounds {
     @GuardedBy("lock")
     private int inFlight;
 
+    /** The number of the next round. */
+    @GuardedBy("lock")
+    private long nextRound;
+
     /** True while a check for unanswered rounds is scheduled. */
     @GuardedBy("lock")
     private boolean lookDue;
@@ -61,7 +67,8 @@ public final class ReadRounds {
         void run(Runnable task, long millis);
     }
 
-    private record Read(long deadlineNanos, Consumer<@Nullable StoreException> callback) {}
+    /** @param firstRound the number of the first round that began after the read */
+    private record Read(long firstRound, long deadlineNanos, Consumer<@Nullable StoreException> callback) {}
 
     /** The reads of one round. Not a record, because two rounds must never be equal. */
     private static final class Asked {
@@ -104,7 +111,7 @@ public final class ReadRounds {
         try {
             refused = closed;
             if (!refused) {
-                waiting.add(new Read(deadlineNanos, callback));
+                waiting.add(new Read(nextRound, deadlineNanos, callback));
             }
         } finally {
             lock.unlock();
@@ -160,6 +167,7 @@ public final class ReadRounds {
 
     private void begin() {
         Asked next;
+        long number;
         boolean looks;
         lock.lock();
         try {
@@ -167,6 +175,7 @@ public final class ReadRounds {
                 return;
             }
             inFlight++;
+            number = nextRound++;
             next = new Asked(waiting, ticker.nanos());
             asked.add(next);
             waiting = new ArrayList<>();
@@ -179,8 +188,11 @@ public final class ReadRounds {
             delay.run(this::look, timeoutMillis);
         }
         round.ask(cause -> {
-            if (!take(next)) {
-                return; // This object was closed in the meantime, or the answer is too late.
+            if (!take(next)) { // The answer is late, or this object was closed in the meantime.
+                if (cause == null) {
+                    succeededLate(number);
+                }
+                return;
             }
             waits.add(next.nanos, ticker.nanos());
             List<Read> reads = next.takeReads();
@@ -191,6 +203,20 @@ public final class ReadRounds {
                 failed(reads, cause);
             }
         });
+    }
+
+    /** Answers the reads that arrived before a round began, wherever they wait by now. */
+    private void succeededLate(long number) {
+        List<Read> served = new ArrayList<>();
+        Predicate<Read> serves = read -> read.firstRound() <= number && served.add(read);
+        lock.lock();
+        try {
+            asked.forEach(each -> each.reads.removeIf(serves));
+            waiting.removeIf(serves);
+        } finally {
+            lock.unlock();
+        }
+        served.forEach(read -> read.callback().accept(null));
     }
 
     /** Fails rounds that have been unanswered for too long. */

@@ -19,12 +19,14 @@ import org.jspecify.annotations.Nullable;
  */
 final class TimeRounds implements ReadRounds.Round {
 
+    /** A round includes a write, which takes long on slow disks. {@link ReadRounds} asks again much earlier. */
+    private static final long ANSWER_MILLIS = 30_000;
+
     private final OverdueKeys overdue;
     private final LeaderSequencer decisions;
     private final RaftTransport transport;
     private final Supplier<@Nullable String> leader;
     private final ReadRounds.Round applied;
-    private final long answerMillis;
 
     /**
      * @param leader returns the name of the leader, or null if it is unknown
@@ -35,14 +37,12 @@ final class TimeRounds implements ReadRounds.Round {
             LeaderSequencer decisions,
             RaftTransport transport,
             Supplier<@Nullable String> leader,
-            ReadRounds.Round applied,
-            long answerMillis) {
+            ReadRounds.Round applied) {
         this.overdue = overdue;
         this.decisions = decisions;
         this.transport = transport;
         this.leader = leader;
         this.applied = applied;
-        this.answerMillis = answerMillis;
     }
 
     /** Handles the message {@link MessageIds#TIME}. */
@@ -75,7 +75,7 @@ final class TimeRounds implements ReadRounds.Round {
         } else if (leads.equals(transport.identity().node())) {
             log(outcome -> ended.accept(failure(outcome)));
         } else {
-            transport.call(leads, MessageIds.TIME, new byte[0], answerMillis, new CallCallback() {
+            transport.call(leads, MessageIds.TIME, new byte[0], ANSWER_MILLIS, new CallCallback() {
                 @Override
                 public void answered(byte[] body) {
                     String failure = failure(CommandCodec.decodeAnswer(body));

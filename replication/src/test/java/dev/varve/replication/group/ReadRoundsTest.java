@@ -60,7 +60,7 @@ class ReadRoundsTest {
     }
 
     @Test
-    void aRoundWithoutAnAnswerIsRepeatedOnceAndItsLateAnswerIsNotTaken() {
+    void aRoundWithoutAnAnswerIsRepeatedAndItsLateSuccessCountsForTheReadsBeforeIt() {
         read("patient", Long.MAX_VALUE);
         delayed();
         assertThat(rounds).as("it has time").hasSize(1);
@@ -69,10 +69,26 @@ class ReadRoundsTest {
         delayed();
         assertThat(rounds).hasSize(2);
 
+        read("later", Long.MAX_VALUE);
+        read("waiting", Long.MAX_VALUE);
+
         rounds.get(0).accept(null);
-        assertThat(told).isEmpty();
-        rounds.get(1).accept(null);
         assertThat(told).containsExactly("patient ready");
+        rounds.get(1).accept(null);
+        assertThat(told).as("once").containsExactly("patient ready");
+        rounds.get(2).accept(null);
+        assertThat(told).containsExactly("patient ready", "later ready");
+    }
+
+    @Test
+    void aLateFailureIsIgnored() {
+        read("patient", Long.MAX_VALUE);
+        now = TimeUnit.SECONDS.toNanos(1);
+        delayed();
+
+        rounds.getFirst().accept("no leader");
+
+        assertThat(told).isEmpty();
     }
 
     /** Raft keeps it until this node has applied what it needs, which may take as long as its disk is full. */

@@ -9,7 +9,11 @@ import dev.varve.replication.messages.Commands;
 import dev.varve.replication.node.InProcessCluster;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.storage.Durability;
+import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Ticker;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -129,6 +133,25 @@ class SlowDiskTest {
             long after = System.nanoTime() + 5 * SECOND;
             putUntil(other, () -> System.nanoTime() - after > 0);
             assertThat(cluster.awaitLeader(null)).isEqualTo(fast);
+        }
+    }
+
+    /** A node needs that time after its start, and for each key that may have expired. */
+    @Test
+    @Tag("proof")
+    void nodesLearnTheTimeAlthoughASyncTakesLongerThanARoundMay() throws Exception {
+        try (InProcessCluster cluster = new InProcessCluster()) {
+            cluster.awaitLeader(null);
+            List<CompletableFuture<StoreException>> asked = new ArrayList<>();
+            InProcessCluster.NAMES.forEach(name -> cluster.setSyncMillis(name, 1200));
+
+            for (String name : InProcessCluster.NAMES) {
+                asked.add(new CompletableFuture<>());
+                cluster.node(name).replica().awaitTime(System.nanoTime() + 60 * SECOND, asked.getLast()::complete);
+            }
+
+            assertThat(asked).allSatisfy(each -> assertThat(each.get()).isNull());
+            InProcessCluster.NAMES.forEach(name -> cluster.setSyncMillis(name, 0));
         }
     }
 
