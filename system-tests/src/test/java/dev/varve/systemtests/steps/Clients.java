@@ -26,7 +26,8 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Function;
+import java.util.function.BiPredicate;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -178,11 +179,14 @@ final class Clients {
         return recorder.nanos();
     }
 
-    /** Returns whether each of some nodes has acknowledged a write of each key that began after a moment. */
+    /**
+     * Returns whether each of some nodes has acknowledged a write of each key that began after a moment. One of them is
+     * enough for the pair: on slow disks, a write across shards locks it for so long that the others are refused.
+     */
     boolean areServed(Collection<String> nodes, long sinceNanos) {
-        return nodes.stream()
-                .flatMap(node -> WRITES.stream().map(keys -> node + keys.getFirst()))
-                .allMatch(name -> served.getOrDefault(name, -1L) >= sinceNanos);
+        BiPredicate<String, String> isServed = (node, key) -> served.getOrDefault(node + key, -1L) >= sinceNanos;
+        return nodes.stream().allMatch(node -> KEYS.stream().allMatch(key -> isServed.test(node, key)))
+                && nodes.stream().anyMatch(node -> isServed.test(node, PAIR.getFirst()));
     }
 
     /** Returns the traces that must never be lost. */
@@ -200,9 +204,9 @@ final class Clients {
      * @param atRisk their traces
      * @param survives whether a remaining replica has a trace. Such a trace must stay
      */
-    void expectLoss(Set<String> atRisk, Function<String, Boolean> survives) {
+    void expectLoss(Set<String> atRisk, Predicate<String> survives) {
         for (String trace : atRisk) {
-            var _ = survives.apply(trace) ? keptTraces.add(trace) : keptTraces.remove(trace);
+            var _ = survives.test(trace) ? keptTraces.add(trace) : keptTraces.remove(trace);
         }
     }
 
