@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -186,6 +187,21 @@ public final class ShardLeader {
      */
     public void split(
             long expectedVersion, byte @Nullable [] key, int child, List<String> members, Consumer<Outcome> callback) {
+        split(expectedVersion, key, child, members, () -> true, callback);
+    }
+
+    /**
+     * Like the other method, for a split that can be cancelled.
+     *
+     * @param isWanted is asked under the sequencer's lock, just before the split begins. It must not block
+     */
+    public void split(
+            long expectedVersion,
+            byte @Nullable [] key,
+            int child,
+            List<String> members,
+            BooleanSupplier isWanted,
+            Consumer<Outcome> callback) {
         order(callback, () -> {
             if (descriptor.children().stream().anyMatch(known -> known.id() == child)) {
                 steps.later(() -> callback.accept(new Outcome.Committed(0)));
@@ -195,14 +211,36 @@ public final class ShardLeader {
             if (child <= id) {
                 throw new StoreException(
                         StoreException.Kind.INVALID_ARGUMENT, "shard " + id + " cannot have the child " + child);
-            } else if (split != null) {
-                throw new StoreException(StoreException.Kind.OVERLOADED, "shard " + id + " is being split already");
+            } else if (!isWanted.getAsBoolean()) {
+                throw new StoreException(
+                        StoreException.Kind.OVERLOADED, "the order to split shard " + id + " is out of date");
             }
+            requireNoSplit();
             Split next = new Split(this, descriptor.split(key, child, members), callback);
             split = next;
             next.start();
             tickLater();
         });
+    }
+
+    /**
+     * Confirms by a ReadIndex round that the descriptor has a version, and that no split is under way. It fails with
+     * {@link WrongShard} if the descriptor has another version.
+     */
+    public void confirmUnsplit(long expectedVersion, Consumer<Outcome> callback) {
+        order(callback, () -> {
+            requireVersion(expectedVersion);
+            requireNoSplit();
+            ifStillLeading(
+                    _ -> callback.accept(new Outcome.Failed(notLeading())),
+                    () -> steps.later(() -> callback.accept(new Outcome.Committed(0))));
+        });
+    }
+
+    private void requireNoSplit() {
+        if (split != null) {
+            throw new StoreException(StoreException.Kind.OVERLOADED, "shard " + id + " is being split already");
+        }
     }
 
     /**

@@ -167,12 +167,13 @@ abstract sealed class ShardChange implements Callable<Integer> {
         }
     }
 
-    /** Cancels a move. */
+    /** Cancels a move or a split. */
     @Command(
             name = "cancel",
             description = {
-                "Cancels a move, and waits for the result.",
-                "The shard stays on its nodes, and the target deletes what it has copied. A split cannot be cancelled.",
+                "Cancels a move or a split, and waits for the result.",
+                "The shard stays as it is, and the target of a move deletes what it has copied. A split can be"
+                        + " cancelled until it is written.",
                 OUTPUT
             })
     static final class Cancel extends ShardChange {

@@ -119,7 +119,7 @@ public final class ShardClient {
                 .with(QueryParameters.TO, to));
     }
 
-    /** Cancels a move, and returns it when it has ended. */
+    /** Cancels a move or a split, and returns it when it has ended. */
     Result cancel(long number) throws IOException {
         RequestTarget target = new RequestTarget(Routes.SHARDS_CANCEL).with(QueryParameters.JOB, Long.toString(number));
         ShardJob job = follow(ShardJob.parse(send("POST", target)));

@@ -14,6 +14,10 @@ const works = ({ state }) => ['leader', 'follower', 'behind'].includes(state);
 /** @param {Job} job */
 export const isRunning = ({ step }) => step !== 'done' && step !== 'cancelled';
 
+/** Returns whether a running job can be cancelled. @param {Job} job */
+export const isCancellable = ({ kind, step }) =>
+  kind === 'move' || (kind === 'split' && (step === 'flush' || step === 'write'));
+
 /**
  * The replicas that count in the majority. The target of a move counts only once it works.
  * @param {Shard} shard @param {Job[]} jobs

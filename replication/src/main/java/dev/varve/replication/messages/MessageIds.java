@@ -92,10 +92,14 @@ public final class MessageIds {
     /** Asks a replica of a shard to compare its group. */
     public static final int SHARD_COMPARE = 108;
 
-    /** The highest number of the root's messages, which a node reports in its status. Those of shards need none: a
-     * cluster is sharded only at a level that only nodes with these messages support.
+    /** Asks the leader of a shard to confirm that a cancelled split was not written. */
+    public static final int SHARD_UNSPLIT = 109;
+
+    /**
+     * The highest number that a node answers, which it reports in its status. Nodes of 0.4.0 report {@link #PROGRESS},
+     * but also answer the messages of shards up to {@link #SHARD_COMPARE}.
      */
-    public static final int NEWEST = PROGRESS;
+    public static final int NEWEST = SHARD_UNSPLIT;
 
     /** The highest number that nodes answer that do not report one. */
     public static final int NEWEST_UNREPORTED = RELEASE;

@@ -401,6 +401,10 @@ final class ShardChecks {
                         + ") has run for " + Words.length(age) + copied
                         + (job.note() == null ? "." : ": " + Words.stopped(job.note())),
                 switch (job.kind()) {
+                    case String kind
+                    when kind.equals("split") && List.of("flush", "write").contains(job.step()) ->
+                        "A split waits for long scripts, and for unfinished writes across shards. To give it up, run"
+                                + " 'varve shards cancel " + job.number() + "'.";
                     case "move" -> slow + " To give up the move, run 'varve shards cancel " + job.number() + "'.";
                     case "refill" ->
                         slow + " To use another node, run 'varve shards move " + job.shard() + " --from " + job.to()

@@ -106,7 +106,7 @@ public final class ShardControl {
                 shards.admin().move(shard, from, to, caller.sender(), deadlineNanos));
     }
 
-    /** Begins to cancel a move. */
+    /** Begins to cancel a move or a split. */
     public CompletableFuture<ShardJob> cancel(Caller caller, long job, long deadlineNanos) {
         caller.require(Permission.ADMIN);
         return job(caller, "shards-cancel", "job " + job, shards.admin().cancel(job, caller.sender(), deadlineNanos));

@@ -157,6 +157,7 @@ public final class Balancer {
     private void size() {
         shards.stream()
                 .filter(shard -> shard.ownBytes() > draft.splitBytes && shard.isWhole() && draft.isIdle(shard))
+                .filter(shard -> !shard.past().splitRests())
                 .sorted(comparingLong(Shard::ownBytes).reversed())
                 .forEach(this::split);
     }

@@ -103,9 +103,16 @@ public record ClusterPicture(
      * @param resting the replicas that were moved. After a job of an operator, all of them
      * @param avoided the targets of cancelled moves
      * @param keyless true if no key for a split was found
+     * @param splitRests true if a split was cancelled
      */
-    public record Past(Set<String> resting, Set<String> avoided, boolean leaderRests, boolean keyless) {
+    public record Past(
+            Set<String> resting, Set<String> avoided, boolean leaderRests, boolean keyless, boolean splitRests) {
         public static final Past NONE = new Past(Set.of(), Set.of(), false, false);
+
+        /** Creates the past of a shard without a cancelled split. */
+        public Past(Set<String> resting, Set<String> avoided, boolean leaderRests, boolean keyless) {
+            this(resting, avoided, leaderRests, keyless, false);
+        }
     }
 
     /** Returns the size above which a shard is split. */

@@ -139,7 +139,10 @@ public final class Catalogue implements ShardPlaces {
         return new Catalogue(count, settings, newDrained, newListed, newKept, newJobs);
     }
 
-    /** Adds to some changes the deletes of the jobs that have ended first. The highest number always keeps its row. */
+    /**
+     * Adds to some changes the deletes of the jobs that have ended first. The highest number always keeps its row, and
+     * so does a cancelled split with the highest id of a shard.
+     */
     public List<Change> forgettingOldJobs(List<? extends Change> changes) {
         Catalogue after = with(changes);
         List<Change> all = new ArrayList<>(changes);
@@ -150,6 +153,7 @@ public final class Catalogue implements ShardPlaces {
                         .reversed())
                 .skip(ENDED_JOBS_MAX)
                 .filter(job -> job.number() != after.jobs.lastKey())
+                .filter(job -> job.step() != Job.Step.CANCELLED || job.child() + 1 != after.nextShardId())
                 .forEach(job -> all.add(new Forgotten(job.number())));
         return all;
     }
@@ -226,9 +230,9 @@ public final class Catalogue implements ShardPlaces {
         return jobs.isEmpty() ? 1 : jobs.lastKey() + 1;
     }
 
-    /** Returns an id that no shard has had. A split is never cancelled, so each id stays in the catalogue. */
+    /** Returns an id that no shard has had, and that no late order of a cancelled split names. */
     public int nextShardId() {
-        return ids.isEmpty() ? 1 : ids.getLast() + 1;
+        return jobs.values().stream().mapToInt(Job::child).reduce(ids.isEmpty() ? 0 : ids.getLast(), Math::max) + 1;
     }
 
     @Override

@@ -68,7 +68,7 @@ public record Job(
         /** The group changes its voters. */
         SWAP,
         DONE,
-        /** A move has ended, and the voters are the same as before. */
+        /** A move or split has ended, and the shard is the same as before. */
         CANCELLED
     }
 
@@ -125,7 +125,17 @@ public record Job(
         return with(next, 0, note);
     }
 
-    /** Returns this move with the wish to cancel it. It runs until its shard has confirmed its voters. */
+    /** Returns whether this is a split whose write the job has not seen yet. */
+    public boolean isUnwrittenSplit() {
+        return kind == Kind.SPLIT && (step == Step.FLUSH || step == Step.WRITE);
+    }
+
+    /** Returns this split after its write. A wish to cancel it has come too late. */
+    public Job linking() {
+        return with(Step.LINK, 0, "");
+    }
+
+    /** Returns this job with the wish to cancel it. It runs until its shard has confirmed that nothing has changed. */
     public Job cancelling(String why) {
         return with(step, 0, why);
     }

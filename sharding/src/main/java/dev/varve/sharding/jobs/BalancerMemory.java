@@ -223,7 +223,8 @@ final class BalancerMemory {
                 byHand ? Set.copyOf(voters) : resting,
                 avoided,
                 byHand || transferredMicros.containsKey(shard),
-                keylessMicros.containsKey(shard));
+                keylessMicros.containsKey(shard),
+                jobs.stream().anyMatch(job -> job.kind() == Job.Kind.SPLIT && job.step() == Job.Step.CANCELLED));
     }
 
     private static boolean isCurrent(Picture picture, int shard, String member) {

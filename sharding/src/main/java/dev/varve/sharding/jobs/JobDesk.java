@@ -79,8 +79,10 @@ final class JobDesk {
     }
 
     void open() {
-        OrderHandler orders = new OrderHandler(host, ticker);
-        calls.handle(MessageIds.SHARD_ORDER, body -> orders.carryOut(Order.decode(host.node(), body)));
+        OrderHandler orders = new OrderHandler(host, keeper, ticker);
+        for (int message : List.of(MessageIds.SHARD_ORDER, MessageIds.SHARD_UNSPLIT)) {
+            calls.handle(message, body -> orders.carryOut(Order.decode(host.node(), body)));
+        }
         calls.handle(MessageIds.SHARD_JOB, body -> asked(Request.decode(body)));
         keeper.onChange(this::catalogueChanged);
         host.listen(new ShardHost.Listener() {

@@ -22,7 +22,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class JobSteps {
 
-    /** A move is cancelled when its target is silent for so long. Enabling waits so long for learners. */
+    /**
+     * A move is cancelled when its target is silent for so long, and a split when a replica does not run for so long.
+     * Enabling waits so long for learners.
+     */
     static final Duration PATIENCE = Duration.ofMinutes(1);
 
     /** A move is cancelled when its target answers, but fetches nothing for so long. */
@@ -71,7 +74,7 @@ final class JobSteps {
         // The leader answers with success if it has this child already.
         return new Action.Send(
                 new Order.Split(leader.node(), job.shard(), descriptor(leader).version(), job.key(), job.child()),
-                new Action.Write(job.at(Step.LINK)));
+                new Action.Write(job.linking()));
     }
 
     /** A child with a leader has committed an entry, so a majority has linked it. Only then may the parent trim. */
@@ -209,7 +212,7 @@ final class JobSteps {
         return Objects.requireNonNull(leader.descriptor());
     }
 
-    private static Action leaderless(int shard) {
+    static Action leaderless(int shard) {
         return new Action.Wait("waiting for a leader of " + (shard == Descriptor.ROOT ? "the root" : "shard " + shard));
     }
 }

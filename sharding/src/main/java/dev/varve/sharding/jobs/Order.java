@@ -2,6 +2,7 @@ package dev.varve.sharding.jobs;
 
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.messages.MessageIds;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -29,6 +30,12 @@ sealed interface Order {
     /** Asks the leader to write a split, if its descriptor has this version. Without a key it enables shards. */
     record Split(String node, int shard, long version, byte @Nullable [] key, int child) implements Order {}
 
+    /**
+     * Asks the leader to confirm that its descriptor has this version, and that no split is under way. Its node has the
+     * present catalogue by then, so it refuses each later order of a split that has left the step {@code WRITE}.
+     */
+    record ConfirmUnsplit(String node, int shard, long version) implements Order {}
+
     /** Asks the leader to delete its foreign keys, if its descriptor has this version. */
     record Trim(String node, int shard, long version) implements Order {}
 
@@ -50,6 +57,11 @@ sealed interface Order {
     /** Asks a node to make this member the only voter of a higher epoch, under a new id. The root takes it too. */
     record Recover(String node, int shard, int epoch, String member, String newMember) implements Order {}
 
+    /** Returns the number of the message that carries this order. */
+    default int message() {
+        return this instanceof ConfirmUnsplit ? MessageIds.SHARD_UNSPLIT : MessageIds.SHARD_ORDER;
+    }
+
     default byte[] encode() {
         BodyWriter out = new BodyWriter(128).i32(shard());
         return (switch (this) {
@@ -68,6 +80,7 @@ sealed interface Order {
                         out.u8(20).i32(order.epoch).text(order.member).text(order.newMember);
                     case Delete order -> out.u8(7).text(order.member);
                     case Transfer order -> out.u8(8).text(order.to);
+                    case ConfirmUnsplit order -> out.u8(9).i64(order.version);
                 })
                 .bytes();
     }
@@ -93,6 +106,7 @@ sealed interface Order {
             case 6 -> new Create(node, shard, in.text());
             case 7 -> new Delete(node, shard, in.text());
             case 8 -> new Transfer(node, shard, in.text());
+            case 9 -> new ConfirmUnsplit(node, shard, in.i64());
             case 20 -> new Recover(node, shard, in.i32(), in.text(), in.text());
             default -> throw new IllegalArgumentException("unknown kind of order: " + kind);
         };

@@ -7,14 +7,18 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.ReplicaReport;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.Ticker;
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
@@ -24,10 +28,12 @@ final class OrderHandler {
     private static final long CONFIRM_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final ShardHost host;
+    private final MapKeeper keeper;
     private final Ticker ticker;
 
-    OrderHandler(ShardHost host, Ticker ticker) {
+    OrderHandler(ShardHost host, MapKeeper keeper, Ticker ticker) {
         this.host = host;
+        this.keeper = keeper;
         this.ticker = ticker;
     }
 
@@ -40,6 +46,9 @@ final class OrderHandler {
             case Order.Flush _ -> NodeCalls.ended(replica(shard)::flush);
             case Order.ChooseKey choice -> CompletableFuture.completedFuture(chooseKey(choice));
             case Order.Split split -> split(split);
+            case Order.ConfirmUnsplit confirm ->
+                current(Survey.root(host))
+                        .thenCompose(_ -> written(done -> leader(shard).confirmUnsplit(confirm.version(), done)));
             case Order.Trim trim -> written(done -> leader(shard).trim(trim.version(), done));
             case Order.SetVoters change -> setVoters(change);
             case Order.Create create -> NodeCalls.ended(done -> host.create(shard, create.from(), done));
@@ -80,7 +89,26 @@ final class OrderHandler {
         }
         List<String> members = Stream.concat(report.voters().stream(), report.learners().stream())
                 .toList();
-        return written(done -> leader.split(order.version(), order.key(), order.child(), members, done));
+        // The term is read before the catalogue. So a later leader has the cancellation that an earlier one confirmed.
+        ShardReplica replica = replica(order.shard());
+        long term = replica.leadingTerm();
+        BooleanSupplier isWanted = () -> term != 0 && term == replica.leadingTerm() && isAtWrite(order);
+        return current(Survey.root(host))
+                .thenCompose(_ -> written(
+                        done -> leader.split(order.version(), order.key(), order.child(), members, isWanted, done)));
+    }
+
+    private boolean isAtWrite(Order.Split order) {
+        Job job = keeper.isUnreadable() ? null : keeper.catalogue().jobOf(order.child());
+        return job != null
+                && job.step() == Job.Step.WRITE
+                && job.shard() == order.shard()
+                && Arrays.equals(job.key(), order.key());
+    }
+
+    private CompletableFuture<byte[]> current(ShardReplica replica) {
+        return NodeCalls.ended(
+                done -> replica.awaitCurrent(Consistency.LINEARIZABLE, ticker.nanos() + CONFIRM_NANOS, done));
     }
 
     /** Raft reports success at once if it has nothing to change, also on a deposed leader. So a round follows. */
@@ -88,8 +116,7 @@ final class OrderHandler {
         ShardReplica replica = replica(order.shard());
         long term = replica.leadingTerm();
         return NodeCalls.ended(done -> replica.changeMembers(order.expected(), order.wanted(), done))
-                .thenCompose(_ -> NodeCalls.ended(
-                        done -> replica.awaitCurrent(Consistency.LINEARIZABLE, ticker.nanos() + CONFIRM_NANOS, done)))
+                .thenCompose(_ -> current(replica))
                 .thenApply(nothing -> {
                     if (term == 0 || term != replica.leadingTerm()) {
                         throw notLeading(order.shard());

@@ -36,7 +36,7 @@ record Request(long id, boolean repeated, Sender sender, Wish wish) {
 
         record Drain(String node, boolean isDrained) implements Wish {}
 
-        /** Cancels a move. */
+        /** Cancels a move or a split. */
         record Cancel(long job) implements Wish {}
 
         record Move(

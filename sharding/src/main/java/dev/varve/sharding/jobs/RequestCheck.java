@@ -221,12 +221,16 @@ final class RequestCheck {
             throw invalid(
                     "job " + number + " replaces a lost replica, and would begin again",
                     "Move the replica with 'varve shards move " + job.shard() + " --from " + job.to() + " --to NODE'");
-        } else if (job.kind() != Job.Kind.MOVE) {
+        } else if (job.kind() != Job.Kind.MOVE && !job.isUnwrittenSplit()) {
             throw invalid(
-                    "job " + number + " is no move, and only moves can be cancelled",
+                    "job " + number
+                            + (job.kind() == Job.Kind.SPLIT ? " has written its split" : " enables shards")
+                            + ", and cannot be cancelled",
                     "'varve shards list' shows what it waits for");
         }
-        return job.cancelling("an operator asked for that");
+        String why = "an operator asked for that";
+        boolean hasSentNoOrder = job.step() == Job.Step.FLUSH && !job.isCancelling();
+        return hasSentNoOrder ? job.cancelled(picture.nowMicros(), why) : job.cancelling(why);
     }
 
     private void checkEnds(Catalogue.Listed shard, @Nullable String from, @Nullable String to) {

@@ -103,7 +103,7 @@ public final class ShardAdmin {
         return job(new Wish.Move(shard, from, to), sender, deadlineNanos);
     }
 
-    /** Begins to cancel a move. It is done instead if its shard has changed its voters already. */
+    /** Begins to cancel a move or a split. The job is done instead if it has changed its shard already. */
     public CompletableFuture<Job> cancel(long job, Sender sender, long deadlineNanos) {
         return job(new Wish.Cancel(job), sender, deadlineNanos);
     }

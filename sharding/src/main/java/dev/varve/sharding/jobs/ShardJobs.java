@@ -10,6 +10,7 @@ import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.CatalogueRows;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.MapKeeper;
+import dev.varve.sharding.jobs.SplitCancellation.Orders;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.format.Epochs;
@@ -104,12 +105,37 @@ final class ShardJobs {
         private long advancedNanos = heardNanos;
         private long fetchedBytes;
 
-        Work(@Nullable Job job) {
+        /** False if the split of this job is unwritten, and no order for it is under way. Set when an order ends. */
+        private volatile boolean mayBeWritten;
+
+        /** Precedes the words for each wait. */
+        private String remark = "";
+
+        /** @param last the work on the same shard before this one, in this term */
+        Work(@Nullable Job job, @Nullable Work last) {
             this.job = job;
+            Job before = last == null ? null : last.job;
+            this.mayBeWritten = job != null
+                    && !isFirstFlush(job)
+                    && !(before != null && before.number() == job.number() && isFirstFlush(before));
+        }
+
+        private static boolean isFirstFlush(Job job) {
+            return job.step() == Job.Step.FLUSH && !job.isCancelling();
         }
 
         boolean isFor(@Nullable Job now) {
             return job == null ? now == null : now != null && now.number() == job.number() && now.step() == job.step();
+        }
+
+        /** Returns for how long a shard has had a leader, and some voter that does not run. */
+        Duration incomplete(int shard, Picture picture) {
+            long now = ticker.nanos();
+            NodeReport.Replica leader = picture.leader(shard);
+            if (leader == null || leader.voters().stream().allMatch(voter -> picture.runs(shard, voter))) {
+                heardNanos = now;
+            }
+            return Duration.ofNanos(now - heardNanos);
         }
 
         JobSteps.Target watch(Job move, Picture picture) {
@@ -400,20 +426,40 @@ final class ShardJobs {
         if (sent != null && !sent.failure.isDone()) {
             return;
         }
-        Work now = last != null && last.isFor(job) ? last : new Work(job);
+        Work now = last != null && last.isFor(job) ? last : new Work(job, last);
         work.put(shard, now);
         if (now.sent != null) {
             ended(now, now.sent);
             return;
         }
-        Action action = job == null
-                ? Upkeep.next(shard, catalogue, picture)
-                : JobSteps.next(job, catalogue, picture, now.watch(job, picture));
+        Action action = job == null ? Upkeep.next(shard, catalogue, picture) : next(job, now, picture);
         if (action == null) {
             work.remove(shard);
         } else if (!(action instanceof Action.Send send) || isDue(now, send)) {
             perform(now, action);
         }
+    }
+
+    private Action next(Job job, Work work, Picture picture) {
+        Catalogue catalogue = keeper.catalogue();
+        if (job.isUnwrittenSplit()) {
+            Orders orders = !work.mayBeWritten ? Orders.NONE : checksOrders(job) ? Orders.CHECKED : Orders.UNCHECKED;
+            Action cancellation =
+                    SplitCancellation.next(job, catalogue, picture, work.incomplete(job.shard(), picture), orders);
+            work.remark = orders == Orders.UNCHECKED && job.isCancelling()
+                    ? "the split goes on, since a node of version 0.4.0 may still write it: "
+                    : "";
+            if (cancellation != null) {
+                return cancellation;
+            }
+        }
+        return JobSteps.next(job, catalogue, picture, work.watch(job, picture));
+    }
+
+    /** No node of 0.4.0 runs above the level that enabling raises. */
+    private boolean checksOrders(Job split) {
+        return root.level() > ShardAdmin.LEVEL
+                || split.nodes().stream().allMatch(node -> host.members().answers(node, MessageIds.SHARD_UNSPLIT));
     }
 
     private static boolean isDue(Work work, Action.Send send) {
@@ -442,23 +488,34 @@ final class ShardJobs {
         switch (action) {
             case Action.Wait(String why) -> {
                 if (work.job != null) {
-                    waits.put(work.job.number(), why.substring(0, Math.min(why.length(), WAIT_CHARS_MAX)));
+                    waits.put(
+                            work.job.number(), work.remark + why.substring(0, Math.min(why.length(), WAIT_CHARS_MAX)));
                 }
             }
             case Action.Write(List<Catalogue.Change> changes) -> write(changes);
             case Action.Send send -> {
                 CompletableFuture<String> failure = CompletableFuture.allOf(
                                 send.orders().stream().map(this::send).toArray(CompletableFuture<?>[]::new))
-                        .handle((_, cause) ->
-                                cause == null ? "" : NodeCalls.reason(cause).getMessage());
+                        .handle((_, cause) -> {
+                            StoreException reason = cause == null ? null : NodeCalls.reason(cause);
+                            if (send.orders().stream().anyMatch(Order.Split.class::isInstance) && !isRefusal(reason)) {
+                                work.mayBeWritten = true;
+                            }
+                            return reason == null ? "" : reason.getMessage();
+                        });
                 work.sent = new Sent(send, failure);
                 var _ = failure.thenRun(thread::wake);
             }
         }
     }
 
+    /** Returns whether an order was not sent, or has ended without an effect. */
+    private static boolean isRefusal(@Nullable StoreException failure) {
+        return failure != null && (failure.kind() == Kind.OVERLOADED || failure.kind() == Kind.NO_LEADER);
+    }
+
     private CompletableFuture<byte[]> send(Order order) {
-        return calls.call(order.node(), MessageIds.SHARD_ORDER, order.encode(), ORDER_MILLIS);
+        return calls.call(order.node(), order.message(), order.encode(), ORDER_MILLIS);
     }
 
     /** Returns when the catalogue has the changes. A write with an unknown outcome has ended the term. */

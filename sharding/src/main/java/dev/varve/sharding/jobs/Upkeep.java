@@ -50,7 +50,7 @@ final class Upkeep {
                         confirmation, new Action.Send(deletes, new Action.Wait("its old replicas are deleted"), false));
     }
 
-    private static boolean isMissing(String voter, Descriptor shard, Catalogue catalogue, Picture picture) {
+    static boolean isMissing(String voter, Descriptor shard, Catalogue catalogue, Picture picture) {
         String node = MessageIds.node(voter);
         NodeReport.Replica replica = picture.replica(node, shard.id());
         if (replica == null) {

@@ -292,6 +292,10 @@ class BalancerMemoryTest {
         assertThat(plan().obstacles()).map(Plan.Obstacle::cause).containsExactly(Cause.NO_KEY);
         assertThat(after(10).steps()).containsExactly(split);
         assertThat(begin(split, new Wish.SplitAt(bytes("m"))).rule()).isEqualTo("size");
+
+        scene.request(new Wish.Cancel(1));
+        assertThat(after(9).steps()).as("a cancelled split rests").isEmpty();
+        assertThat(after(1).steps()).containsExactly(split);
     }
 
     @Test

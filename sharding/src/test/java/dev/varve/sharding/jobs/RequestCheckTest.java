@@ -51,7 +51,7 @@ class RequestCheckTest {
     }
 
     @Test
-    void onlyAMoveThatRunsCanBeCancelled() {
+    void onlyAMoveThatRunsAndAnUnwrittenSplitCanBeCancelled() {
         assertInvalid(new Wish.Cancel(1), "there is no job 1");
         scene.request(new Wish.Move(1, "c", "d"));
         scene.write(scene.catalogue.runningJobs().getFirst().done(2));
@@ -63,7 +63,12 @@ class RequestCheckTest {
 
         scene = Scene.sharded();
         scene.request(splitAt("m"));
-        assertInvalid(new Wish.Cancel(1), "only moves can be cancelled");
+        scene.write(scene.catalogue.runningJobs().getFirst().linking());
+        assertInvalid(new Wish.Cancel(1), "job 1 has written its split");
+
+        scene = Scene.unsharded();
+        scene.request(new Wish.Enable(3));
+        assertInvalid(new Wish.Cancel(1), "job 1 enables shards");
     }
 
     @Test

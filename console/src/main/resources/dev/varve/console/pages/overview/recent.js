@@ -16,7 +16,7 @@ const GROUP_EVENTS = 200;
 /** Kind and action of failures, and their name. @type {[RegExp, string][]} */
 const FAILURES = [
   [/^election (lost|again)/, 'lost leader'], [/^start/, 'unclean restart'], [/^backup/, 'backup failure'],
-  [/^shard cancel/, 'cancelled move'], [/^shard refill/, 'lost replica'], [/^shard outage/, 'shard outage'],
+  [/^shard cancel/, 'cancelled job'], [/^shard refill/, 'lost replica'], [/^shard outage/, 'shard outage'],
   [/^shard recover/, 'recovered shard'], [/transfer-failed$/, 'failed transfer']];
 
 /** Returns the newest events, oldest first. @param {View} view */

@@ -5,7 +5,7 @@ import { keyWords } from '../../lib/command.js';
 import { h } from '../../lib/dom.js';
 import { plural, size } from '../../lib/format.js';
 import { may } from '../../lib/session.js';
-import { isLost } from '../../lib/shards.js';
+import { isCancellable, isLost } from '../../lib/shards.js';
 import { dialog, field, note, toast } from '../../lib/ui.js';
 import { keyInput, typed, untyped } from '../keys/notation.js';
 import { purpose } from './jobs.js';
@@ -112,10 +112,10 @@ export class Actions {
 
   /** @param {Job} job */
   cancel(job) {
-    return job.kind === 'move' && this.#button('Cancel', `job ${job.number}`, () => ({
-      title: `Cancel job ${job.number}`, submit: 'Cancel the move', close: 'Close', danger: true,
-      body: h('p', null, purpose(job), '. After a cancellation, the shard keeps its present replicas, and the target ',
-        'deletes what it has copied.'),
+    return isCancellable(job) && this.#button('Cancel', `job ${job.number}`, () => ({
+      title: `Cancel job ${job.number}`, submit: `Cancel the ${job.kind}`, close: 'Close', danger: true,
+      body: h('p', null, purpose(job), '. After a cancellation, the shard keeps ', job.kind === 'move'
+        ? 'its present replicas, and the target deletes what it has copied.' : 'all its keys.'),
       action: () => change('cancel', { job: job.number }, ['shards', 'cancel', String(job.number)]),
     }), `Job ${job.number} is being cancelled.`);
   }

@@ -2,7 +2,9 @@
 import { h } from '../../lib/dom.js';
 import { duration, listed, percent } from '../../lib/format.js';
 import { withCommands } from '../../lib/nodes.js';
-import { isLost, isRunning, leaderless, members, shardsHave, spareReplicas } from '../../lib/shards.js';
+import {
+  isCancellable, isLost, isRunning, leaderless, members, shardsHave, spareReplicas,
+} from '../../lib/shards.js';
 import { href } from '../../lib/view.js';
 import { targets } from './actions.js';
 import { purpose } from './jobs.js';
@@ -142,7 +144,8 @@ function stuck(job, stalls, actions) {
   const first = unheard ? `Start ${job.to}`
     : job.note ? 'Remove that cause' : 'Check the network, and the disks of its nodes';
   const remedy = job.kind === 'move' ? `${first}, or cancel the move and choose another node.`
-    : refilled ? `${first}, or move the replica to another node.` : `${first}. This job cannot be cancelled.`;
+    : refilled ? `${first}, or move the replica to another node.`
+      : isCancellable(job) ? `${first}, or cancel the split.` : `${first}. This job cannot be cancelled.`;
   return cause ? [{ key: `job ${job.number}`, tone: 'warn', message: `Job ${job.number} ${cause}.`,
     remedy: ['The job is “', purpose(job), '”. ', job.note && !unheard && `Last report: ${job.note}. `, remedy],
     buttons: refilled && job.to ? actions.move(refilled, job.to) : actions.cancel(job) }] : [];
