@@ -9,6 +9,7 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -65,6 +66,70 @@ class SentinelTest {
                         () -> call(client, "SENTINEL GET-MASTER-ADDR-BY-NAME varve")
                                 .equals("*-1"));
                 assertThat(call(client, "SENTINEL MASTER varve")).contains("s_down");
+            }
+        }
+    }
+
+    private static HttpCluster asRedisCluster(Path directory) throws IOException {
+        RespOptions asCluster = new RespOptions(null, "varve", 16, Duration.ofSeconds(2), 0, true);
+        return new HttpCluster(
+                directory,
+                options -> options.resp(new ClusterSettings.Address("127.0.0.1", 0))
+                        .respOptions(asCluster));
+    }
+
+    @Test
+    void aRemovedNodeNamesAMemberOrNone(@TempDir Path directory) throws Exception {
+        try (HttpCluster cluster = asRedisCluster(directory)) {
+            cluster.startAll();
+            String own = Integer.toString(cluster.resp("c"));
+            HttpCluster.until(
+                    "c is removed", () -> cluster.status("a", "DELETE /v1/cluster/members?id=c", null, "") == 200);
+            try (RedisSocket client = new RedisSocket(cluster.resp("c"))) {
+                HttpCluster.until("c knows that", () -> saysRemoved(cluster, "c"));
+                assertNamesOnlyOthers(client, own);
+
+                cluster.stop("a");
+                cluster.stop("b");
+                assertNamesOnlyOthers(client, own);
+                HttpCluster.until(
+                        "c reaches no member",
+                        () -> call(client, "CLUSTER SLOTS").startsWith("-CLUSTERDOWN"));
+                assertThat(call(client, "SENTINEL MASTERS")).isEqualTo("*0");
+            }
+        }
+    }
+
+    private static boolean saysRemoved(HttpCluster cluster, String node) {
+        try {
+            return cluster.call(node, "GET /readyz", null, "").text().contains("removed");
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    private static void assertNamesOnlyOthers(RedisSocket client, String port) {
+        for (String line : List.of(
+                "SENTINEL GET-MASTER-ADDR-BY-NAME varve",
+                "SENTINEL MASTER varve",
+                "SENTINEL MASTERS",
+                "CLUSTER SLOTS")) {
+            assertThat(call(client, line).split("[ :]+", -1)).as(line).doesNotContain(port);
+        }
+        assertThat(call(client, "CLUSTER NODES")).doesNotContain("myself,master");
+    }
+
+    /** Only a stale read gets an answer from a node without a majority. */
+    @Test
+    void readonlyChangesNothingOnTheMaster(@TempDir Path directory) throws Exception {
+        try (HttpCluster cluster = asRedisCluster(directory)) {
+            cluster.startAll();
+            String leader = cluster.leader("a");
+            try (RedisSocket client = new RedisSocket(cluster.resp(leader))) {
+                assertThat(call(client, "READONLY")).isEqualTo("+OK");
+                HttpCluster.NODES.stream().filter(node -> !node.equals(leader)).forEach(cluster::stop);
+                assertThat(call(client, "CLUSTER NODES")).contains("myself,master");
+                assertThat(call(client, "GET key")).startsWith("-");
             }
         }
     }

@@ -314,6 +314,11 @@ final class ClusterMembers {
                 catchUp);
     }
 
+    /** A node may miss its own removal. It then learns of that by a refusal. */
+    boolean isMember() {
+        return known.isMember() && joining.refusal() == null;
+    }
+
     boolean isRemoved(String node) {
         return register.standingNow(node) == MemberRegister.Standing.REMOVED;
     }

@@ -374,6 +374,11 @@ public final class ClusterNode implements ServedStore {
     }
 
     @Override
+    public boolean isMember() {
+        return replica.members().isMember();
+    }
+
+    @Override
     public ClusterView view() {
         return replica.view();
     }

@@ -90,6 +90,11 @@ public interface ServedStore extends AutoCloseable {
     @Nullable
     String unready();
 
+    /** Returns false if this node knows that it is no member of its cluster, as after its removal. */
+    default boolean isMember() {
+        return true;
+    }
+
     /** Returns the members of the cluster and their status. */
     ClusterView view();
 

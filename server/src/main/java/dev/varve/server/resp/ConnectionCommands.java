@@ -117,8 +117,9 @@ final class ConnectionCommands {
         return Plan.reply(ReplyWriter::ok);
     }
 
+    /** No redirect tells a client that its master has changed. So the command has no later effect either. */
     static Plan readonly(RespConnection connection, Arguments arguments) {
-        connection.session().setReadsOwnCopy(true);
+        connection.session().setReadsOwnCopy(!connection.server().isClusterMaster());
         return Plan.reply(ReplyWriter::ok);
     }
 

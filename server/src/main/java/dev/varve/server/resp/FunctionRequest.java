@@ -43,7 +43,7 @@ final class FunctionRequest extends PendingRead implements ResultsReader {
     }
 
     void start() {
-        start(connection().session().readsOwnCopy() ? Consistency.STALE : Consistency.LINEARIZABLE);
+        start(connection().readsOwnCopy() ? Consistency.STALE : Consistency.LINEARIZABLE);
     }
 
     @Override

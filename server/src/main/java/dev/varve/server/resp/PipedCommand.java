@@ -79,7 +79,7 @@ class PipedCommand extends RespConnection.Reply {
         this.watched = watched;
         boolean isRead = watched.isEmpty() && direct.onlyReads();
         // A stale replica of a shard could return a value whose invalidation has passed.
-        boolean mayBeStale = isRead && connection.session().readsOwnCopy() && connection.tracking() == null;
+        boolean mayBeStale = isRead && connection.readsOwnCopy() && connection.tracking() == null;
         this.consistency = mayBeStale ? Consistency.STALE : Consistency.LINEARIZABLE;
         this.onlyReads = isRead || (!caller.has(Permission.WRITE) && !namesChanges(direct));
         this.direct = onlyReads && !watched.isEmpty() ? ifUnchanged(direct, watched) : direct;

@@ -104,6 +104,11 @@ final class RespConnection extends Connection {
         return session;
     }
 
+    /** Returns whether reads may be stale now, because the client has sent {@code READONLY}. */
+    boolean readsOwnCopy() {
+        return session.readsOwnCopy() && !server.isClusterMaster();
+    }
+
     /** The commands of an open transaction. */
     CommandQueue queue() {
         return queue;

@@ -328,6 +328,12 @@ final class RespServer extends PortContext {
         return Objects.requireNonNull(sentinel, "there is no store yet");
     }
 
+    /** Returns whether this node is the master of {@code --resp-cluster}. Its clients expect to read their writes. */
+    boolean isClusterMaster() {
+        Sentinel known = sentinel;
+        return options.cluster() && known != null && known.isMaster();
+    }
+
     /** Starts to follow the leader, and to answer the other nodes' questions about this port and its clients. */
     void join(Services services, String address) {
         Sentinel following = new Sentinel(

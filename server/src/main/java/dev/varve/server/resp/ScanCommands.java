@@ -119,7 +119,7 @@ final class ScanCommands {
     }
 
     private static Consistency consistency(RespConnection connection) {
-        return connection.session().readsOwnCopy() ? Consistency.STALE : Consistency.LINEARIZABLE;
+        return connection.readsOwnCopy() ? Consistency.STALE : Consistency.LINEARIZABLE;
     }
 
     private static long memoryOf(byte[] key) {

@@ -8,6 +8,7 @@ import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.Questions.Topic;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -19,10 +20,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Answers as a Redis Sentinel would: the master is the leader, the other sentinels are the other members, and there are
- * no replicas. An answer that is out of date does no harm, because every node takes writes. Thread-safe.
+ * no replicas. An answer that is out of date does no harm, because every member takes writes. A node that was removed
+ * names a member, or none. Thread-safe.
  */
 final class Sentinel {
 
@@ -52,14 +55,18 @@ final class Sentinel {
 
     private final String name;
     private final Address own;
+
+    /** How {@link ClusterAdmin#leader} begins while this node leads. */
+    private final String leaderPrefix;
+
     private final ClusterAdmin admin;
     private final Consumer<String> switched;
 
     /** The addresses of the other nodes, by their names. */
     private final Map<String, Address> addresses = new ConcurrentHashMap<>();
 
-    /** The master of the last {@code +switch-master}. Guarded by this. */
-    private Address master;
+    /** The master of the last {@code +switch-master}. Written under the monitor. */
+    private volatile Address master;
 
     private volatile int looksWithoutLeader;
     private int looks;
@@ -73,6 +80,7 @@ final class Sentinel {
     Sentinel(String name, String address, ClusterAdmin admin, Consumer<String> switched) {
         this.name = name;
         this.own = Address.of(address);
+        this.leaderPrefix = admin.status().node() + "=";
         this.admin = admin;
         this.switched = switched;
         this.master = own;
@@ -106,9 +114,19 @@ final class Sentinel {
         boolean isLed = leader != null || admin.knowsShardLeader();
         looksWithoutLeader = isLed ? 0 : Math.min(looksWithoutLeader + 1, ELECTION_LOOKS);
         Address seen = leader == null ? own : addresses.getOrDefault(leader.substring(0, leader.indexOf('=')), own);
+        if (!admin.isMember()) {
+            String member = masterOf(admin.status());
+            seen = member == null ? lastSeen : addresses.getOrDefault(member, lastSeen);
+        }
         if (!seen.equals(lastSeen)) { // An answer may have replaced a dead leader already.
             lastSeen = announce(seen);
         }
+    }
+
+    /** Returns whether clients are told that this node is the master, by this node or by others. */
+    boolean isMaster() {
+        String leader = admin.leader();
+        return leader == null || leader.startsWith(leaderPrefix) || master.equals(own);
     }
 
     /** Makes an address the master, and publishes that if it is a change. */
@@ -125,16 +143,19 @@ final class Sentinel {
         String subcommand = arguments.text(1).toUpperCase(Locale.ROOT);
         boolean known = arguments.size() > 2 && arguments.text(2).equals(name);
         ClusterStatus status = admin.status();
+        String node = masterOf(status);
         if (subcommand.equals("GET-MASTER-ADDR-BY-NAME")) {
-            Address now = announce(addresses.getOrDefault(masterOf(status), own));
-            return known && !isCutOff() ? ServerCommands.texts(List.of(now.host, now.port)) : ReplyWriter::nilArray;
+            Address now = node == null ? null : announce(addresses.getOrDefault(node, own));
+            return now != null && known && !isCutOff()
+                    ? ServerCommands.texts(List.of(now.host, now.port))
+                    : ReplyWriter::nilArray;
         }
-        if (arguments.size() > 2 && !known) {
+        if ((arguments.size() > 2 && !known) || (node == null && subcommand.equals("MASTER"))) {
             throw new CommandException("ERR No such master with that name");
         }
         return switch (subcommand) {
-            case "MASTER" -> fields(master(status));
-            case "MASTERS" -> list(List.of(master(status)));
+            case "MASTER" -> fields(master(status, Objects.requireNonNull(node)));
+            case "MASTERS" -> list(node == null ? List.of() : List.of(master(status, node)));
             case "SENTINELS" -> list(sentinels(status));
             case "MYID" -> out -> out.bulk(id(status.node()));
             case "HELP" -> ServerCommands.texts(HELP);
@@ -146,7 +167,12 @@ final class Sentinel {
     Topology topology() {
         ClusterStatus status = admin.status();
         String master = masterOf(status);
-        Map<String, Topology.Node> nodes = new TreeMap<>(Map.of(status.node(), node(status.node(), own, true)));
+        if (master == null) {
+            throw new CommandException("CLUSTERDOWN This node is no member of its cluster; connect to another node");
+        }
+        var _ = announce(addresses.getOrDefault(master, own));
+        boolean serves = master.equals(status.node()) || admin.isMember();
+        Map<String, Topology.Node> nodes = new TreeMap<>(Map.of(status.node(), node(status.node(), own, serves)));
         for (ClusterStatus.Member member : status.members()) {
             Address address = addresses.get(member.name());
             if (address != null && (member.voter() || member.learner())) {
@@ -174,19 +200,27 @@ final class Sentinel {
     /**
      * Returns the node to which clients should connect now. The status has no leader as soon as the leader's connection
      * is lost, before an election begins. A Celery worker tries only at that moment to return its prefetched jobs.
+     * Returns null if this node is no member, and reaches none.
      */
-    private static String masterOf(ClusterStatus status) {
-        return Objects.requireNonNullElse(status.leader(), status.node());
+    private @Nullable String masterOf(ClusterStatus status) {
+        if (admin.isMember()) {
+            return Objects.requireNonNullElse(status.leader(), status.node());
+        }
+        return status.members().stream()
+                .filter(member -> (member.voter() || member.learner()) && member.reachable())
+                .filter(member -> addresses.containsKey(member.name()))
+                .max(Comparator.comparing(member -> "leader".equals(member.role())))
+                .map(ClusterStatus.Member::name)
+                .orElse(null);
     }
 
     private boolean isCutOff() {
         return looksWithoutLeader == ELECTION_LOOKS;
     }
 
-    private Map<String, String> master(ClusterStatus status) {
+    private Map<String, String> master(ClusterStatus status, String leader) {
         long voters =
                 status.members().stream().filter(ClusterStatus.Member::voter).count();
-        String leader = masterOf(status);
         Address address = announce(addresses.getOrDefault(leader, own));
         Map<String, String> fields = instance(name, address, leader, isCutOff() ? "s_down,o_down,master" : "master");
         fields.put("role-reported", "master");

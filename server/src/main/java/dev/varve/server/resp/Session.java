@@ -75,7 +75,7 @@ final class Session {
         version3 = wanted;
     }
 
-    /** Whether reads may be stale, because this node answers them without asking the leader. */
+    /** Whether the client allows stale reads, which this node answers without asking the leader. */
     boolean readsOwnCopy() {
         return readsOwnCopy;
     }

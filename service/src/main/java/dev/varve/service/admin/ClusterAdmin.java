@@ -69,6 +69,11 @@ public final class ClusterAdmin {
         return served.leader();
     }
 
+    /** Returns false if this node knows that it is no member of its cluster, as after its removal. */
+    public boolean isMember() {
+        return served.isMember();
+    }
+
     /** Returns whether this node knows the leader of some shard. It then serves clients while the root has none. */
     public boolean knowsShardLeader() {
         ShardHost host = served.shards();
