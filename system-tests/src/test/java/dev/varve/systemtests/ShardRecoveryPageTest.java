@@ -159,10 +159,11 @@ class ShardRecoveryPageTest {
         survivor.kill();
         survivor.launch();
         survivor.await("the survivor takes its new admin secret", this::takesAdminSecret);
-        assertThat(expect(0, blocks.remove())).contains(quoted("The root is recovered"));
-        secret = "";
         assertThat(expect(0, blocks.remove()))
-                .contains(quoted("Warning: later writes"), quoted("Shard 2 is recovered"));
+                .contains(quoted("SHARD  FROM"), quoted("Warning: later writes"), quoted("Warning: this cannot"));
+        assertThat(expect(0, blocks.remove())).contains(quoted("Recovering shard 2"), quoted("Recovered the root"));
+        secret = "";
+        assertThat(expect(0, List.of("shards recover --all"))).contains("Nothing was recovered");
         KEYS.forEach(key -> assertThat(expect(0, List.of("get " + key))).startsWith(key));
         expect(0, List.of("put later later"));
 
@@ -173,7 +174,7 @@ class ShardRecoveryPageTest {
         expect(0, blocks.remove());
         survivor.await("each shard has three replicas", this::hasAllReplicas);
         expect(0, blocks.remove());
-        assertThat(blocks).isEmpty();
+        assertThat(blocks).as("the block of the other story").hasSize(1);
 
         survivor.kill();
         url = cluster.node("n1").url();
@@ -204,9 +205,10 @@ class ShardRecoveryPageTest {
             survivor.awaitLive();
             url = survivor.url();
             survivor.await("the survivor takes its new admin secret", this::takesAdminSecret);
-            expect(0, List.of("shards recover 0 --from n3 --yes"));
+            List<String> oneAtATime = List.copyOf(blocks()).getLast();
+            expect(0, oneAtATime.subList(0, 1));
             secret = "";
-            expect(0, List.of("shards recover 1 --from n3 --yes", "shards recover 2 --from n3 --yes"));
+            assertThat(expect(0, oneAtATime.subList(1, oneAtATime.size()))).contains(quoted("Shard 2 is recovered"));
 
             assertThat(expect(0, List.of("get apple", "get tomato"))).doesNotContain("lost");
             try (VarveClient client = survivor.client();

@@ -12,22 +12,29 @@ import dev.varve.client.VarveClient;
 import dev.varve.protocol.ShardRecovery;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
+import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Recovers a shard, or the root, from one replica. */
+/** Recovers a shard or the root from one replica, or all of them. */
 @Command(
         name = "recover",
         description = {
             "Recovers a shard whose majority is lost for good, from one of its replicas.",
             "That replica becomes the only voter, and writes that it lacks are lost. The command says what can be lost,"
                     + " and asks before it changes anything. Read docs/operations/shard-recovery.md first.",
-            "-o json prints the recovery."
+            "-o json prints the recovery. With --all it prints the recoveries, and the shards without a leader."
         })
 final class RecoverCommand implements Callable<Integer> {
+
+    /** Without a leader, a node cannot confirm that a user is still an administrator. Its own secret works. */
+    static final String NEEDS_ADMIN_SECRET = "Checking the recovery. While the root has no leader, that needs the"
+            + " node's admin secret: run this on its machine, with VARVE_SECRET=$(tail -1 DATA/admin-secret).";
 
     private final Console console;
 
@@ -37,11 +44,17 @@ final class RecoverCommand implements Callable<Integer> {
     @Mixin
     private OutputOptions output = new OutputOptions();
 
-    @Parameters(paramLabel = "SHARD", description = "The id of the shard, or 0 for the root.")
-    private String shard = "";
+    @Parameters(arity = "0..1", paramLabel = "SHARD", description = "The id of the shard, or 0 for the root.")
+    private @Nullable String shard;
 
-    @Option(names = "--from", paramLabel = "NODE", required = true, description = "The node that has the replica.")
-    private String from = "";
+    @Option(names = "--from", paramLabel = "NODE", description = "The node that has the replica.")
+    private @Nullable String from;
+
+    @Option(
+            names = "--all",
+            description = "Recover the root and each shard that has lost its majority, from its best replica. After an"
+                    + " interruption, run the command again.")
+    private boolean all;
 
     @Option(names = "--dry-run", description = "Only check the recovery, and say what can be lost.")
     private boolean dryRun;
@@ -55,16 +68,60 @@ final class RecoverCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        int id = ShardChange.shardId(shard);
+        if (all && shard == null && from == null) {
+            return recoverAll();
+        } else if (all || shard == null || from == null) {
+            throw new Usage("Give either a shard and --from NODE, or --all.");
+        }
+        return recoverOne(ShardChange.shardId(shard), from);
+    }
+
+    private int recoverAll() throws IOException {
+        try (VarveClient client = connection.connect()) {
+            RecoverAll groups = new RecoverAll(new ShardClient(client, console, connection.timeout()), console);
+            groups.plan();
+            Set<Integer> planned = groups.planned();
+            String names = planned.stream().map(RecoverCommand::name).collect(Collectors.joining(", "));
+            if (!planned.isEmpty()) {
+                warn(planned.contains(0), planned.stream().anyMatch(id -> id != 0), "these shards");
+            }
+            if (dryRun) {
+                print(
+                        groups,
+                        (planned.isEmpty() ? "Nothing is to be recovered." : "These can be recovered: " + names + ".")
+                                + " Nothing was changed.");
+                return groups.hasRefusals() ? ExitCode.FAILED : ExitCode.OK;
+            } else if (!planned.isEmpty()) {
+                confirm(names);
+                groups.carryOut();
+            }
+            boolean complete = groups.awaitLeaders();
+            String recovered = groups.recovered().isEmpty()
+                    ? "Nothing was recovered."
+                    : "Recovered " + String.join(", ", groups.recovered()) + ".";
+            print(groups, recovered + (complete ? " The root and all shards have a leader." : ""));
+            if (!complete) {
+                throw new Failure("No leader is confirmed for " + groups.leaderlessNames()
+                        + ". Run the command again for a new plan, or see 'varve doctor'.");
+            }
+            return ExitCode.OK;
+        }
+    }
+
+    private void print(RecoverAll groups, String words) throws IOException {
+        console.println(output.format() == OutputFormat.TABLE ? words : Printable.json(groups.toJson()));
+    }
+
+    private int recoverOne(int id, String node) throws IOException {
         ShardRecovery recovery;
         try (VarveClient client = connection.connect()) {
             ShardClient shards = new ShardClient(client, console, connection.timeout());
-            recovery = check(shards, id);
+            recovery = check(shards, id, node);
             warn(recovery);
             if (!dryRun) {
-                confirm(recovery);
-                console.say("Recovering " + name(recovery) + "...");
-                recovery = shards.recover(id, from, true);
+                confirm(name(id));
+                console.say("Recovering " + name(id) + "...");
+                recovery = shards.recover(id, node, true);
             }
         }
         console.println(
@@ -74,42 +131,46 @@ final class RecoverCommand implements Callable<Integer> {
         return ExitCode.OK;
     }
 
-    /** Without a leader, a node cannot confirm that a user is still an administrator. Its own secret works. */
-    private ShardRecovery check(ShardClient shards, int id) {
+    private ShardRecovery check(ShardClient shards, int id, String node) {
         if (id == 0) {
-            console.say("Checking the recovery. While the root has no leader, that needs the node's admin secret:"
-                    + " run this on its machine, with VARVE_SECRET=$(tail -1 DATA/admin-secret).");
+            console.say(NEEDS_ADMIN_SECRET);
         } else if (shards.rootLacksLeader()) {
             throw new Failure("The root has no leader, so shard " + id + " cannot be recovered yet. Start most of the"
                     + " root's voters, or recover it first with 'varve shards recover 0'. Nothing was changed.");
         }
-        return shards.recover(id, from, false);
+        return shards.recover(id, node, false);
     }
 
-    private static String name(ShardRecovery recovery) {
-        return recovery.shard() == 0 ? "the root" : "shard " + recovery.shard();
+    static String name(int shard) {
+        return shard == 0 ? "the root" : "shard " + shard;
     }
 
     private void warn(ShardRecovery plan) {
         String lost = Printable.line(String.join(", ", plan.lost()));
-        console.say("The last entry of " + name(plan) + " on node " + Printable.line(plan.from()) + " is from "
+        console.say("The last entry of " + name(plan.shard()) + " on node " + Printable.line(plan.from()) + " is from "
                 + plan.lastEntry().truncatedTo(ChronoUnit.SECONDS) + "."
                 + (lost.isEmpty() ? "" : " The replicas on " + lost + " do not run."));
-        console.say(
-                plan.shard() == 0
-                        ? "Warning: later changes of users, members and settings are lost. A removed user or secret can"
-                                + " be valid again."
-                        : "Warning: later writes are lost, also acknowledged ones. A write across shards can be left"
-                                + " half done.");
-        console.say("Warning: this cannot be undone. All other replicas of " + name(plan)
+        warn(plan.shard() == 0, plan.shard() != 0, name(plan.shard()));
+    }
+
+    private void warn(boolean ofRoot, boolean ofShards, String name) {
+        if (ofRoot) {
+            console.say("Warning: later changes of users, members and settings are lost. A removed user or secret can"
+                    + " be valid again.");
+        }
+        if (ofShards) {
+            console.say("Warning: later writes are lost, also acknowledged ones. A write across shards can be left"
+                    + " half done.");
+        }
+        console.say("Warning: this cannot be undone. All other replicas of " + name
                 + " are deleted, also if their nodes come back.");
     }
 
-    private void confirm(ShardRecovery plan) throws IOException {
+    private void confirm(String name) throws IOException {
         if (!yes && !console.canAsk()) {
             throw new Usage("Cannot ask for confirmation, because standard input is not a terminal. To confirm, add"
                     + " --yes. Nothing was changed.");
-        } else if (!yes && !console.confirm("Recover " + name(plan) + "?")) {
+        } else if (!yes && !console.confirm("Recover " + name + "?")) {
             throw new Failure("Nothing was changed.");
         }
     }

@@ -131,7 +131,7 @@ public final class ShardClient {
     }
 
     /** Recovers a shard, or only checks that. The server answers when the shard has its leader. */
-    ShardRecovery recover(int shard, String from, boolean confirmed) {
+    ShardRecovery recover(int shard, @Nullable String from, boolean confirmed) {
         return ShardRecovery.parse(send(
                 "POST",
                 new RequestTarget(Routes.SHARDS_RECOVER)

@@ -22,9 +22,14 @@ import java.net.InetSocketAddress;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.IntPredicate;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -48,6 +53,9 @@ class ShardsCommandTest {
     private volatile int changeStatus = 200;
     private volatile String changeAnswer = "";
 
+    /** Returns the answer to a change by its query, if it is set. */
+    private volatile @Nullable UnaryOperator<String> answers;
+
     ShardsCommandTest() throws IOException {
         server.createContext("/", this::answer);
         server.start();
@@ -69,6 +77,10 @@ class ShardsCommandTest {
             text = (lists.size() > 1 ? lists.remove() : lists.element()).toJson();
         } else {
             changes.add(exchange.getRequestMethod() + " " + exchange.getRequestURI());
+            UnaryOperator<String> byQuery = answers;
+            text = byQuery == null
+                    ? text
+                    : byQuery.apply(exchange.getRequestURI().getQuery());
         }
         byte[] body = text.getBytes(UTF_8);
         exchange.sendResponseHeaders(reads ? 200 : changeStatus, body.length == 0 ? -1 : body.length);
@@ -249,6 +261,96 @@ class ShardsCommandTest {
         assertThat(shell.run("shards", "recover", "0", "--from", "c", "--dry-run"))
                 .isZero();
         assertThat(shell.err()).contains("admin-secret");
+    }
+
+    private static final String REFUSAL =
+            "{\"code\":\"invalid-argument\",\"title\":\"Refused\",\"detail\":\"No usable replica.\"}";
+
+    /** Shard 1 survives on d, the others on c. A shard has its leader after its recovery. */
+    private void loseMajorities(List<ShardJob> jobs, List<Integer> listed, IntPredicate isRefused) {
+        Map<Integer, String> replicas = new ConcurrentSkipListMap<>();
+        listed.forEach(id -> replicas.put(id, id == 9 ? "c:leader" : "c:behind"));
+        Runnable list = () -> {
+            lists.clear();
+            lists.add(status(
+                    jobs,
+                    replicas.keySet().stream()
+                            .map(id -> shard(id, null, null, replicas.get(id)))
+                            .toArray(Shard[]::new)));
+        };
+        list.run();
+        answers = query -> {
+            int id = Integer.parseInt(query.split("[=&]", -1)[1]);
+            boolean confirmed = query.contains("confirm");
+            changeStatus = isRefused.test(id) ? 400 : 200;
+            if (changeStatus == 400) {
+                return REFUSAL;
+            } else if (confirmed && id == 0) {
+                rootLeader = "c";
+            } else if (confirmed) {
+                replicas.put(id, "c:leader");
+                list.run();
+            }
+            return new ShardRecovery(id, id == 1 ? "d" : "c", 1, Instant.EPOCH, List.of("a", "b"), confirmed).toJson();
+        };
+    }
+
+    private List<String> confirmed() {
+        return changes.stream()
+                .filter(change -> change.endsWith("&confirm=true"))
+                .map(change -> change.replaceAll(".*\\?|&confirm=true", ""))
+                .toList();
+    }
+
+    @Test
+    void allAreRecoveredAfterOnePlanAndOneQuestion() {
+        rootLeader = null;
+        loseMajorities(List.of(), List.of(1, 2, 9), _ -> false);
+        assertThat(shell.run("shards", "recover", "1", "--all")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.run("shards", "recover", "--all")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.run("shards", "recover", "--all", "--dry-run", "--yes", "-o", "json"))
+                .isZero();
+        assertThat(shell.out()).contains("{\"shard\":1,\"from\":\"d\"", "\"leaderless\":[0,1,2]");
+        assertThat(confirmed()).isEmpty();
+
+        shell.typed = "";
+        assertThat(shell.input("y\n".getBytes(UTF_8)).run("shards", "recover", "--all"))
+                .isZero();
+        assertThat(shell.err())
+                .containsPattern("root +c .*\n1 +d .* a b\n2 +c ")
+                .containsOnlyOnce("[y/N]")
+                .contains("(3 of 3)");
+        assertThat(shell.out())
+                .isEqualTo("Recovered the root, shard 1, shard 2. The root and all shards have a leader.\n");
+        assertThat(confirmed()).containsExactly("shard=0&from=c", "shard=1&from=d", "shard=2&from=c");
+
+        assertThat(shell.run("shards", "recover", "--all")).isZero();
+        assertThat(shell.out()).startsWith("Nothing was recovered. The root");
+    }
+
+    @Test
+    void aShardThatIsRefusedHoldsUpNoOtherAndTheNextRunHasOnlyTheRest() {
+        AtomicBoolean refuses = new AtomicBoolean(true);
+        loseMajorities(List.of(), List.of(1, 2), id -> id == 1 && refuses.get());
+        assertThat(shell.run("shards", "recover", "--all", "--dry-run")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.runOutOfTime("shards", "recover", "--all", "--yes")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err())
+                .contains("Shard 1 is left out", "No usable replica", "No leader is confirmed for shard 1.");
+
+        refuses.set(false);
+        assertThat(shell.run("shards", "recover", "--all", "--yes")).isZero();
+        assertThat(confirmed()).containsExactly("shard=2&from=c", "shard=1&from=d");
+    }
+
+    @Test
+    void theChildOfARunningSplitIsRecoveredAfterItsParent() {
+        loseMajorities(
+                List.of(job("split", "write", 1, null)),
+                List.of(1),
+                id -> id == 2 && confirmed().isEmpty());
+        assertThat(shell.run("shards", "recover", "--all", "--yes")).isZero();
+        assertThat(shell.err()).contains("A running split creates shard 2");
+        assertThat(confirmed()).containsExactly("shard=1&from=d", "shard=2&from=c");
     }
 
     @Test

@@ -107,7 +107,7 @@ final class ShardEndpoints {
 
     private static Endpoint.Handler recover(Parameters parameters) {
         int shard = number(SHARD, parameters.text(SHARD));
-        String from = parameters.text(FROM);
+        String from = parameters.optionalText(FROM);
         boolean confirmed = parameters.flag(CONFIRM);
         return (connection, request, body) -> await(
                 connection,

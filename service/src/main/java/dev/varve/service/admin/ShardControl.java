@@ -115,18 +115,24 @@ public final class ShardControl {
     /**
      * Recovers a shard, or the root for 0, from the replica on one node. Answers when that replica leads.
      *
+     * @param from null to choose the best replica, for a check
      * @param confirmed false to only check the recovery
      */
     public CompletableFuture<ShardRecovery> recover(
-            Caller caller, int shard, String from, boolean confirmed, long deadlineNanos) {
+            Caller caller, int shard, @Nullable String from, boolean confirmed, long deadlineNanos) {
         caller.require(Permission.ADMIN);
         return audited(
                 caller,
                 confirmed ? "shards-recover" : "shards-recover-check",
-                "shard " + shard + " from " + from,
+                "shard " + shard + (from == null ? "" : " from " + from),
                 shards.admin().recover(shard, from, confirmed, caller.sender(), deadlineNanos),
                 plan -> new ShardRecovery(
-                        shard, from, plan.epoch(), time(plan.survivor().lastMicros()), plan.lostNodes(), confirmed));
+                        shard,
+                        plan.survivor().node(),
+                        plan.epoch(),
+                        time(plan.survivor().lastMicros()),
+                        plan.lostNodes(),
+                        confirmed));
     }
 
     /** Forbids splits inside a prefix, or allows them again. The result repeats {@code kept}. */

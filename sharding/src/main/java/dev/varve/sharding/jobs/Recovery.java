@@ -28,6 +28,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -120,7 +121,11 @@ final class Recovery {
 
     /** See {@link ShardAdmin#recover}. */
     CompletableFuture<RecoveryPlan> recover(
-            int shard, String from, boolean confirmed, Sender sender, long deadlineNanos) {
+            int shard, @Nullable String from, boolean confirmed, Sender sender, long deadlineNanos) {
+        if (from == null && confirmed) {
+            return CompletableFuture.failedFuture(RequestCheck.invalid(
+                    "a recovery must name its node", "Check it first, and then name the node of that plan"));
+        }
         long now = ticker.nanos();
         long patientUntilNanos = now + Math.min(PATIENCE_NANOS, (deadlineNanos - now) / 2);
         return retrying(
@@ -132,10 +137,12 @@ final class Recovery {
                         : CompletableFuture.completedFuture(found.plan));
     }
 
-    private CompletableFuture<Found> find(int shard, String from, Sender sender, long untilNanos) {
+    private CompletableFuture<Found> find(int shard, @Nullable String from, Sender sender, long untilNanos) {
         desk.checkRights(sender);
+        // The plan for a whole cluster is made before its root is recovered.
+        boolean isPreview = from == null && Survey.root(host).leader() == null;
         CompletableFuture<byte[]> current =
-                shard == Descriptor.ROOT || !keeper.catalogue().isEnabled()
+                shard == Descriptor.ROOT || isPreview || !keeper.catalogue().isEnabled()
                         ? CompletableFuture.completedFuture(NodeCalls.NOTHING)
                         : desk.current(untilNanos).exceptionally(_ -> {
                             throw new StoreException(
@@ -145,14 +152,24 @@ final class Recovery {
                         });
         return current.thenCompose(_ -> calls.blocking(() -> {
             ShardMap map = keeper.map();
-            List<String> nodes = Objects.requireNonNull(survey.own().replicas().get(Descriptor.ROOT))
-                    .memberNodes();
-            RecoveryCheck.checkBasics(shard, from, map.catalogue(), nodes);
+            // A recovered root promotes its learners, and lacks each of them for a moment.
+            List<String> nodes = Stream.concat(
+                            Objects.requireNonNull(survey.own().replicas().get(Descriptor.ROOT)).memberNodes().stream(),
+                            map.nodes(shard).stream())
+                    .distinct()
+                    .toList();
+            // A root without a leader may have yet to apply the rows of the newest shards.
+            RecoveryCheck.checkBasics(isPreview ? Descriptor.ROOT : shard, from, map.catalogue(), nodes);
             return inspect(nodes, shard)
                     .thenCombine(
                             children(shard, map, nodes),
                             (survivors, children) -> new Found(
-                                    RecoveryCheck.plan(shard, from, survivors, children, map.catalogue()),
+                                    RecoveryCheck.plan(
+                                            shard,
+                                            from == null ? RecoveryCheck.best(survivors, host.node()) : from,
+                                            survivors,
+                                            children,
+                                            map.catalogue()),
                                     survivors.keySet()));
         }));
     }

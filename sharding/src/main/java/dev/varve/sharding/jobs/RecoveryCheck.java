@@ -14,6 +14,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Accepts or refuses the recovery of a group, by pure functions. A refusal is as in {@link RequestCheck}. */
 final class RecoveryCheck {
@@ -25,16 +26,24 @@ final class RecoveryCheck {
     }
 
     /** Checks what needs no other node. */
-    static void checkBasics(int shard, String from, Catalogue catalogue, List<String> nodes) {
+    static void checkBasics(int shard, @Nullable String from, Catalogue catalogue, List<String> nodes) {
         if (!catalogue.isEnabled()) {
             throw invalid(
                     "the cluster has no shards",
                     "If most of its nodes are lost for good, start one of the others with --force-new-cluster");
         } else if (shard != Descriptor.ROOT && !catalogue.shards().contains(shard)) {
             throw invalid("there is no shard " + shard, "'varve shards list' shows the shards");
-        } else if (!nodes.contains(from)) {
+        } else if (from != null && !nodes.contains(from)) {
             throw invalid("the named node is no node of the cluster", "Choose one of " + String.join(", ", nodes));
         }
+    }
+
+    /** Returns the node with the most complete log. Of several, it prefers one node. */
+    static String best(Map<String, Survivor> survivors, String preferred) {
+        return survivors.values().stream()
+                .max(Survivor.BY_LOG.thenComparing(each -> each.node().equals(preferred)))
+                .map(Survivor::node)
+                .orElse(preferred);
     }
 
     /**
@@ -49,11 +58,12 @@ final class RecoveryCheck {
             Map<String, Survivor> survivors,
             Collection<Integer> children,
             Catalogue catalogue) {
-        Survivor best = survivors.values().stream()
-                .max(Survivor.BY_LOG.thenComparing(each -> each.node().equals(from)))
-                .orElseThrow(() -> invalid(
-                        "no node that answers has a usable replica of " + name(shard),
-                        "Start a node that has one, or restore a backup"));
+        Survivor best = survivors.get(best(survivors, from));
+        if (best == null) {
+            throw invalid(
+                    "no node that answers has a usable replica of " + name(shard),
+                    "Start a node that has one, or restore a backup");
+        }
         int epoch = Math.max(
                 catalogue.epoch(shard),
                 survivors.values().stream().mapToInt(Survivor::epoch).max().orElse(0));

@@ -112,10 +112,11 @@ public final class ShardAdmin {
      * Recovers a group that has lost its majority, from the replica on one node. Answers when that replica leads.
      *
      * @param shard 0 for the root, which then needs no leader
+     * @param from null to choose the best replica, for a plan
      * @param confirmed false to change nothing, and only return the plan
      */
     public CompletableFuture<RecoveryPlan> recover(
-            int shard, String from, boolean confirmed, Sender sender, long deadlineNanos) {
+            int shard, @Nullable String from, boolean confirmed, Sender sender, long deadlineNanos) {
         return desk == null ? single() : desk.recovery.recover(shard, from, confirmed, sender, deadlineNanos);
     }
 

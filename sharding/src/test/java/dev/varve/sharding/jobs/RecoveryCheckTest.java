@@ -65,6 +65,16 @@ class RecoveryCheckTest {
     }
 
     @Test
+    void theBestSurvivorHasTheMostCompleteLog() {
+        survive("a:1", 2, 99);
+        survive("b:1", 3, 10);
+        survive("c:1", 3, 10);
+        assertThat(RecoveryCheck.best(survivors, "a")).isIn("b", "c");
+        assertThat(RecoveryCheck.best(survivors, "b")).isEqualTo("b");
+        assertThat(RecoveryCheck.best(survivors, "c")).isEqualTo("c");
+    }
+
+    @Test
     void aGroupWithAMajorityOrALeaderIsNotRecovered() {
         survive("c:1", 2, 10);
         survive("b:3", 2, 10); // Another member than the voter.
