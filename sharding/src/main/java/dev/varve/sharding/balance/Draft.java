@@ -172,14 +172,20 @@ final class Draft {
         }
     }
 
-    /** Returns the plan. That of a paused balancer has no steps, and names the first urgent one as an obstacle. */
+    /**
+     * Returns the plan. A paused balancer only gives the root its voters back, since the pause may have come between
+     * the two steps that move a vote. It names the first other urgent step as an obstacle.
+     */
     Plan plan() {
         if (!picture.settings().paused()) {
             return new Plan(List.copyOf(steps), List.copyOf(obstacles));
         }
         List<Obstacle> all = new ArrayList<>();
+        List<Plan.Step> promotions = steps.stream()
+                .filter(step -> step instanceof Plan.Vote vote && vote.votes())
+                .toList();
         steps.stream()
-                .filter(step -> step.rule().compareTo(Rule.SPREAD) < 0)
+                .filter(step -> step.rule().compareTo(Rule.SPREAD) < 0 && !promotions.contains(step))
                 .findFirst()
                 .ifPresent(step -> all.add(new Obstacle(
                         step.rule(),
@@ -188,6 +194,6 @@ final class Draft {
                         null,
                         "The balancer would " + step.describe() + ", but it is paused. Run 'varve shards resume'.")));
         all.addAll(obstacles);
-        return new Plan(List.of(), all.stream().limit(OBSTACLES_MAX).toList());
+        return new Plan(promotions, all.stream().limit(OBSTACLES_MAX).toList());
     }
 }

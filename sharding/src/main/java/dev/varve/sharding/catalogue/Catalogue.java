@@ -54,7 +54,7 @@ public final class Catalogue implements ShardPlaces {
     /**
      * The settings of the balancer.
      *
-     * @param paused true if it begins nothing. Running jobs go on
+     * @param paused true if it only promotes learners of the root. Running jobs go on
      * @param maxShardBytes a shard with more own keys is split
      * @param replaceAfter the replicas of a node that is silent for so long are replaced
      * @param rest a replica stays for so long after its move, and a leader after its transfer

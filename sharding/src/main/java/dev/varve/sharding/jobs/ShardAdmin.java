@@ -72,7 +72,7 @@ public final class ShardAdmin {
         return enable(replicas, true, sender, deadlineNanos);
     }
 
-    /** Changes the settings of the balancer. After the answer to a pause it begins nothing more. */
+    /** Changes the settings of the balancer. After the answer to a pause it begins no further job. */
     public CompletableFuture<Void> setBalancer(BalancerChange change, Sender sender, long deadlineNanos) {
         return request(new Wish.Balance(change), sender, deadlineNanos).thenAccept(_ -> {});
     }

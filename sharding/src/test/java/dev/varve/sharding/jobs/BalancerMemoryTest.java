@@ -321,6 +321,20 @@ class BalancerMemoryTest {
     }
 
     @Test
+    void aPausedBalancerGivesTheRootItsVoteBack() {
+        scene.request(new Wish.Balance(BalancerChange.pausing(true)));
+        scene.replica("a", 0).voters = Scene.ALL.subList(0, 4);
+        scene.replica("a", 0).learners = List.of("e:1");
+        assertThat(plan()).isEqualTo(new Plan(List.of(new Plan.Vote(Rule.COUNT, "e", true)), List.of()));
+
+        wantedLearners.add("e");
+        assertThat(plan().steps()).isEmpty();
+        wantedLearners.clear();
+        scene.request(new Wish.Drain("e", true));
+        assertThat(plan().steps()).isEmpty();
+    }
+
+    @Test
     void aDrainLeavesEnoughNodesAndTakesNoReplica() {
         scene.request(new Wish.Drain("d", true));
         scene.request(new Wish.Drain("e", true));
