@@ -233,11 +233,15 @@ final class PendingCommand implements WriteCallback {
     /** Returns the failure of a command whose deadline has passed, or null. */
     @Nullable
     StoreException ifLate(StateReader state) {
-        return deadlineNanos == WriteSequencer.NO_DEADLINE || state.nanos() - command.deadlineNanos(deadlineNanos) <= 0
+        return !isLateAt(state.nanos())
                 ? null
                 : new StoreException(
                         StoreException.Kind.OVERLOADED,
                         "the write has waited for other commands until its deadline; nothing was written");
+    }
+
+    boolean isLateAt(long nanos) {
+        return deadlineNanos != WriteSequencer.NO_DEADLINE && nanos - command.deadlineNanos(deadlineNanos) > 0;
     }
 
     /** Must first be called under the sequencer's lock. */

@@ -13,6 +13,7 @@ import dev.varve.storage.StoreException;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -384,7 +385,10 @@ final class SpanningWrite implements Role {
         abort();
         setback = reason;
         long pauseMillis = reason == null ? 0 : reason.pauseMillis(attempts);
-        if (reason != null && reason.isFinal()) {
+        // The failure at the deadline would not name the shard that is in the way.
+        boolean isLast = pauseMillis > 0
+                && pending.isLateAt(steps.state().nanos() + TimeUnit.MILLISECONDS.toNanos(2 * pauseMillis));
+        if (reason != null && (reason.isFinal() || isLast)) {
             steps.refuse(pending, reason.failure());
         } else if (pauseMillis == 0) {
             steps.waiting().awaitTurn(pending);

@@ -181,7 +181,7 @@ final class LockedSteps {
         }
 
         private void again(ServiceException failure) {
-            if (reads.nanos() - reading.terms.deadlineNanos() >= 0) {
+            if (!RoutedRead.hasTimeAfter(failure, reading.terms.deadlineNanos() - reads.nanos())) {
                 failed(failure);
             } else {
                 close();

@@ -179,6 +179,12 @@ abstract class RoutedRead {
         reads.later(() -> suspended.execute(this::start), pauseMillis);
     }
 
+    /** Returns whether a read in parts may begin again. It must not hide the outage that a part has met. */
+    static boolean hasTimeAfter(ServiceException failure, long leftNanos) {
+        long marginMillis = failure.kind() == ServiceException.Kind.NO_LEADER ? PAUSE_MILLIS_MAX + MARGIN_MILLIS : 0;
+        return TimeUnit.NANOSECONDS.toMillis(leftNanos) > marginMillis;
+    }
+
     private long leftMillis() {
         return TimeUnit.NANOSECONDS.toMillis(terms.deadlineNanos() - reads.nanos());
     }

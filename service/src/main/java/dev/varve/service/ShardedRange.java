@@ -266,7 +266,7 @@ final class ShardedRange {
         }
 
         private void failed(ServiceException failure, boolean mayPass) {
-            if (mayPass && reads.nanos() - terms.deadlineNanos() < 0) {
+            if (mayPass && RoutedRead.hasTimeAfter(failure, terms.deadlineNanos() - reads.nanos())) {
                 again(RoutedRead.pauseMillis(failures++));
             } else {
                 fail(failure);

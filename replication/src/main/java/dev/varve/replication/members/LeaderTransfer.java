@@ -2,6 +2,7 @@ package dev.varve.replication.members;
 
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.raft.ReplicaNode;
+import dev.varve.replication.raft.Transfers;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
@@ -164,7 +165,7 @@ public final class LeaderTransfer {
         do {
             alone = othersAreGone();
             // This node may have lost leadership before another node has won: an election can outlast an attempt.
-            trouble = replica.leadingTerm() == 0 ? null : toAny();
+            trouble = replica.leadingTerm() == 0 ? null : toAny(Transfers.SHUTDOWN);
             awaitOther(trouble == null ? attemptMillis : BUSY_MILLIS);
             if (anotherLeads()) {
                 return;
@@ -191,8 +192,8 @@ public final class LeaderTransfer {
      * Transfers leadership to another node that can lead. Returns why that was not attempted, or null. JRaft's own
      * choice may be a dead node, so it is used only if no suitable successor is known.
      */
-    public @Nullable StoreException toAny() {
-        return replica.changes().transfer(statuses.successor(known.members().voters()));
+    public @Nullable StoreException toAny(String reason) {
+        return replica.changes().transfer(statuses.successor(known.members().voters()), reason);
     }
 
     /**
@@ -201,7 +202,7 @@ public final class LeaderTransfer {
      */
     public void toUnhindered(String reason) {
         String successor = statuses.unhinderedSuccessor(known.members().voters());
-        if (successor != null && replica.changes().transfer(successor) == null) {
+        if (successor != null && replica.changes().transfer(successor, reason) == null) {
             logger.info("{}transferring leadership to '{}': {}", group, successor, reason);
         }
     }
@@ -228,7 +229,7 @@ public final class LeaderTransfer {
         }
         notBeforeNanos = ticker.nanos() + PAUSE_NANOS;
         logger.warn("{}transferring leadership to '{}': {}", group, successor, reason);
-        StoreException trouble = replica.changes().transfer(successor);
+        StoreException trouble = replica.changes().transfer(successor, reason);
         if (trouble != null) {
             logger.warn("{}cannot transfer leadership to '{}': {}", group, successor, trouble.getMessage());
         }

@@ -11,6 +11,7 @@ import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.raft.ReplicaNode;
+import dev.varve.replication.raft.Transfers;
 import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.RaftTransport;
@@ -207,7 +208,9 @@ public final class Membership {
             done.accept(refusal);
         } else if (change == MemberChange.TRANSFER) {
             done.accept(
-                    node == null ? leaderTransfer.toAny() : replica.changes().transfer(node));
+                    node == null
+                            ? leaderTransfer.toAny(Transfers.REQUESTED)
+                            : replica.changes().transfer(node));
         } else if (node == null || !NAME.matcher(node).matches()) {
             done.accept(new StoreException(
                     Kind.INVALID_ARGUMENT,
@@ -225,7 +228,7 @@ public final class Membership {
                 done.accept(new StoreException(Kind.INVALID_ARGUMENT, trouble));
             } else if (change == MemberChange.REMOVE && leadsAmongOthers(node)) {
                 // A leader that is no member would still be counted by Raft, and could answer reads with old values.
-                StoreException refused = leaderTransfer.toAny();
+                StoreException refused = leaderTransfer.toAny("the node is being removed");
                 done.accept(
                         refused != null && refused.kind() != Kind.OVERLOADED
                                 ? refused

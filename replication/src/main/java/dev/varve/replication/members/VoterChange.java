@@ -96,7 +96,8 @@ public final class VoterChange {
 
     private StoreException handOver(List<String> heirs) {
         String best = statuses.successor(heirs);
-        StoreException trouble = replica.changes().transfer(best == null ? MessageIds.node(heirs.getFirst()) : best);
+        StoreException trouble = replica.changes()
+                .transfer(best == null ? MessageIds.node(heirs.getFirst()) : best, "the replica leaves the node");
         return waiting("another node to become leader", trouble == null ? "" : ": " + trouble.getMessage());
     }
 

@@ -21,6 +21,7 @@ import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.raft.MemberStatus;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.raft.ReplicaOptions;
+import dev.varve.replication.raft.Transfers;
 import dev.varve.replication.repair.ReplicaDigests;
 import dev.varve.replication.repair.ReplicaRepair;
 import dev.varve.replication.repair.RevisionWaits;
@@ -314,6 +315,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         public synchronized void following() {
             term = 0;
             if (begun) {
+                raft.changes().transfers().stopped();
                 requests.following();
             }
         }
@@ -326,7 +328,29 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 ledBy(node);
                 peers.ledBy(node);
                 requests.ledBy(node);
+                reportTransfer(node);
             }
+        }
+
+        private void reportTransfer(String next) {
+            Transfers.Transfer transfer = raft.changes().transfers().ended();
+            if (transfer == null) {
+                return;
+            }
+            boolean succeeded = transfer.hasSucceeded(node.options().node(), next);
+            if (succeeded && transfer.reason().equals(Transfers.SHUTDOWN)) {
+                return; // The event of the shutdown stands for all its transfers.
+            } else if (!succeeded) {
+                logger.warn(
+                        "{}the transfer of leadership has failed, and '{}' leads. It was begun because {}",
+                        transport.logPrefix(),
+                        next,
+                        transfer.reason());
+            }
+            node.options()
+                    .profile()
+                    .observer()
+                    .transferred(shard(), transfer.successor(), transfer.reason(), next, succeeded);
         }
 
         @Override
@@ -523,10 +547,10 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     }
 
     @Override
-    public @Nullable StoreException transferLeadership(@Nullable String successor) {
+    public @Nullable StoreException transferLeadership(@Nullable String successor, String reason) {
         return successor == null
-                ? peers.leaderTransfer().toAny()
-                : raft.changes().transfer(successor);
+                ? peers.leaderTransfer().toAny(reason)
+                : raft.changes().transfer(successor, reason);
     }
 
     /** See {@link ShardHost#report}. */

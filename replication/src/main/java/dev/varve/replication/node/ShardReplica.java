@@ -3,6 +3,7 @@ package dev.varve.replication.node;
 import dev.varve.commands.SystemRows;
 import dev.varve.commands.shards.ShardView;
 import dev.varve.replication.group.GroupRequests;
+import dev.varve.replication.raft.Transfers;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
 import java.util.List;
@@ -66,10 +67,16 @@ public interface ShardReplica extends Replica {
      * continues to lead. May wait for the lock of the Raft node, and for half an election timeout.
      *
      * @param node the successor; null for the most up-to-date one
+     * @param reason completes "because", in the log and in the event
      * @return why the transfer cannot begin, or null
      */
     @Nullable
-    StoreException transferLeadership(@Nullable String node);
+    StoreException transferLeadership(@Nullable String node, String reason);
+
+    /** Like the other method, for an administrator's request. */
+    default @Nullable StoreException transferLeadership(@Nullable String node) {
+        return transferLeadership(node, Transfers.REQUESTED);
+    }
 
     /**
      * Changes the voters of a shard by one joint consensus, and removes its learners. Only the leader can do this. A

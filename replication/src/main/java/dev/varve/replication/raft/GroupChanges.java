@@ -30,6 +30,7 @@ public final class GroupChanges {
 
     private final RaftNode node;
     private final Log log;
+    private final Transfers transfers = new Transfers();
 
     GroupChanges(RaftNode node, Log log) {
         this.node = node;
@@ -224,9 +225,10 @@ public final class GroupChanges {
      * for half an election timeout, while entries are in flight.
      *
      * @param name the name of the successor, or null
+     * @param reason completes "because", in the log and in the event
      * @return why the transfer cannot start, or null
      */
-    public @Nullable StoreException transfer(@Nullable String name) {
+    public @Nullable StoreException transfer(@Nullable String name, String reason) {
         Configuration now = current();
         if (now == null) {
             return notLeading();
@@ -239,8 +241,25 @@ public final class GroupChanges {
         if (name != null && to.equals(PeerId.ANY_PEER)) {
             return new StoreException(Kind.INVALID_ARGUMENT, "'" + name + "' is not a voting member");
         }
-        Status status = node.transferLeadershipTo(to);
+        Status status = node.exclusively(() -> {
+            Transfers.Transfer transfer = new Transfers.Transfer(name, reason);
+            transfers.begins(transfer);
+            Status answer = node.transferLeadershipTo(to);
+            if (!answer.isOk() || to.equals(node.getServerId())) {
+                transfers.refused(transfer);
+            }
+            return answer;
+        });
         return status.getRaftError() == RaftError.EPERM ? notLeading() : failure(status);
+    }
+
+    /** Like the other method, for an administrator's request. */
+    public @Nullable StoreException transfer(@Nullable String name) {
+        return transfer(name, Transfers.REQUESTED);
+    }
+
+    public Transfers transfers() {
+        return transfers;
     }
 
     /** Returns how many entries a new member may lack, depending on the size of the newest entries. */

@@ -116,6 +116,9 @@ public final class ReplicaNode implements AutoCloseable {
     /** The term of the last election that a leader has asked this node to begin. */
     private volatile long handedOverTerm;
 
+    /** True from such a request until another node leads, or this one has led. The election may take several terms. */
+    private volatile boolean takesOver;
+
     /** Receives the events of a member, one call after the other. Must not block. */
     public interface Listener {
 
@@ -363,7 +366,10 @@ public final class ReplicaNode implements AutoCloseable {
             @Override
             public Message processRequest0(
                     RaftServerService service, TimeoutNowRequest request, RpcRequestClosure done) {
-                handedOverTerm = request.getTerm() + 1;
+                if (request.getTerm() >= vote.term()) { // JRaft refuses a late request.
+                    handedOverTerm = request.getTerm() + 1;
+                    takesOver = true;
+                }
                 return super.processRequest0(service, request, done);
             }
         });
@@ -390,9 +396,9 @@ public final class ReplicaNode implements AutoCloseable {
         }
     }
 
-    /** Returns whether the leader of the term before this one asked this node to take over. */
+    /** Returns whether the last leader before a term asked this node to take over. */
     public boolean wasHandedOver(long term) {
-        return handedOverTerm == term;
+        return handedOverTerm == term || (takesOver && handedOverTerm < term);
     }
 
     /** Returns the founders, used only while the log is empty. A store that founds a group has voted for itself. */
@@ -433,12 +439,14 @@ public final class ReplicaNode implements AutoCloseable {
         public void following() {
             if (leadingTerm != 0) {
                 leadingTerm = 0;
+                takesOver = false;
                 listener.following();
             }
         }
 
         @Override
         public void leader(String name) {
+            takesOver = false;
             state.log().clock().follow();
             haste.led();
             listener.leader(name);

@@ -1,0 +1,165 @@
+package dev.varve.server;
+
+import static dev.varve.server.ShardedCluster.until;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.protocol.Event;
+import dev.varve.protocol.EventList;
+import dev.varve.protocol.ShardStatus;
+import dev.varve.server.RawClient.Answer;
+import dev.varve.server.resp.RedisSocket;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.function.LongPredicate;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What a cluster with shards tells its operator and its clients. */
+@Tag("proof")
+@Timeout(300)
+class ShardOutageTest {
+
+    /** Shard 2 has the keys from "m" on. */
+    private static final List<String> REQUESTS = List.of(
+            "PUT /v1/key?key=x",
+            "GET /v1/key?key=x",
+            "GET /v1/keys?prefix=x",
+            "GET /v1/keys?prefix=",
+            "GET /v1/keys?prefix=&count_only=true",
+            "GET /v1/watch?prefix=x",
+            "SET x v",
+            "GET x",
+            "HGETALL x",
+            "MGET a x",
+            "MSET a v x v",
+            "KEYS *",
+            "DBSIZE");
+
+    private static final int ATTEMPTS = 5;
+
+    @TempDir
+    private Path directory;
+
+    private ShardedCluster cluster;
+
+    private Answer call(String node, String line, String body) {
+        try {
+            return cluster.call(node, line, null, body);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private void order(String node, String line) {
+        until(line, () -> call(node, line, "").status() < 300);
+    }
+
+    private List<Event> events(String node) {
+        return EventList.parse(call(node, "GET /v1/admin/events?kind=shard", "").text())
+                .events();
+    }
+
+    private void awaitEvent(String node, String action, String words) {
+        until(
+                action + ": " + words,
+                () -> events(node).stream()
+                        .anyMatch(event ->
+                                event.action().equals(action) && event.message().contains(words)));
+    }
+
+    @Test
+    void errorsAndEventsNameAShardThatHasLostItsMajority() throws IOException {
+        cluster = new ShardedCluster(
+                        directory,
+                        5,
+                        options -> options.timeouts(Timeouts.defaults().withRequest(Duration.ofSeconds(1))))
+                .startSharded("m");
+        try (ShardedCluster _ = cluster) {
+            List<String> nodes = cluster.nodesOf(2);
+            String survivor = nodes.getFirst();
+            String outsider = cluster.without(2);
+            cluster.move(1, nodes.get(1), outsider);
+            cluster.transfer(2, nodes.get(1));
+            cluster.transfer(2, survivor);
+            awaitEvent(outsider, "transfer", "leadership of shard 2 to " + survivor + ", because an administrator");
+
+            cluster.stop(nodes.get(1));
+            until("the transfer fails", () -> {
+                String leader = cluster.leader(2);
+                var _ = Objects.requireNonNull(cluster.host(leader).replica(2)).transferLeadership(nodes.get(1));
+                return events(outsider).stream()
+                        .anyMatch(event -> event.action().equals("transfer-failed"));
+            });
+            cluster.stop(nodes.get(2));
+            awaitEvent(outsider, "outage", "Shard 2 has no leader");
+
+            for (String node : List.of(survivor, outsider)) {
+                REQUESTS.forEach(line -> awaitError(node, line));
+            }
+
+            order(outsider, "POST /v1/shards/recover?timeout=30s&shard=2&confirm=true&from=" + survivor);
+            awaitEvent(outsider, "recover", "shard 2 from " + survivor);
+            awaitEvent(outsider, "outage-end", "Shard 2 has a leader again");
+        }
+    }
+
+    /** Repeats a request, since a busy machine may let its deadline pass before the server has found the cause. */
+    private void awaitError(String node, String line) {
+        List<String> errors = new ArrayList<>();
+        while (errors.size() < ATTEMPTS && errors.stream().noneMatch(ShardOutageTest::namesShard)) {
+            errors.add(
+                    line.contains(" /v1/")
+                            ? call(node, line, line.startsWith("PUT") ? "v" : "")
+                                    .text()
+                            : redis(node, line.split(" ", -1)));
+        }
+        assertThat(errors)
+                .as(line + " on " + node)
+                .anyMatch(ShardOutageTest::namesShard)
+                .noneMatch(error -> error.contains("Exception") || error.contains("cluster has no leader"));
+    }
+
+    private static boolean namesShard(String error) {
+        return error.toLowerCase(Locale.ROOT).contains("shard 2 ") && error.contains("varve doctor");
+    }
+
+    private String redis(String node, String... command) {
+        try (RedisSocket socket = cluster.redis(node)) {
+            return socket.call(command);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    @Test
+    void theSizeOfTheDataFallsAfterDeletesAlsoWhileTheBalancerIsPaused() throws IOException {
+        cluster = ShardedCluster.start(directory, 3);
+        try (ShardedCluster _ = cluster) {
+            for (int i = 0; i < 20; i++) {
+                String line = "PUT /v1/key?key=k" + i;
+                until(line, () -> call("a", line, "v".repeat(50_000)).status() < 300);
+            }
+            awaitData(bytes -> bytes >= 1_000_000);
+            order("a", "DELETE /v1/keys?prefix=k1");
+            awaitData(bytes -> bytes >= 450_000 && bytes < 500_000);
+        }
+    }
+
+    private void awaitData(LongPredicate wanted) {
+        until("the size is measured", () -> {
+            Long bytes = ShardStatus.parse(call("b", "GET /v1/shards", "").text())
+                    .shards()
+                    .getFirst()
+                    .dataBytes();
+            return bytes != null && wanted.test(bytes);
+        });
+    }
+}
