@@ -54,7 +54,8 @@ final class OrderHandler {
             case Order.Create create -> NodeCalls.ended(done -> host.create(shard, create.from(), done));
             case Order.Delete delete -> NodeCalls.ended(done -> host.delete(shard, delete.member(), done));
             case Order.Transfer transfer ->
-                NodeCalls.ended(done -> done.accept(replica(shard).transferLeadership(transfer.to())));
+                NodeCalls.ended(done ->
+                        done.accept(replica(shard).transferLeadership(transfer.to(), "the balancer asked for it")));
         };
     }
 
