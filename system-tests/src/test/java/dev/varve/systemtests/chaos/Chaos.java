@@ -57,6 +57,8 @@ final class Chaos {
     private static final int SHORT_WAITS = 4;
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
     private static final Duration PROGRESS = Duration.ofMinutes(1);
+    private static final String STALL =
+            "no call has completed for " + Throughput.STALL_SECONDS + " s while the cluster is sound";
     private static final Pattern LAGS = Pattern.compile("\"reachable\":false|\"lag\":[1-9]");
 
     private final Plan plan;
@@ -64,32 +66,26 @@ final class Chaos {
     private final SplittableRandom random;
     private final Recorder recorder = new Recorder(Ticker.system());
     private final Timeline timeline;
+    private final Throughput throughput = new Throughput();
     private final Keyspace keyspace;
     private final StoreClient http;
     private final Verdicts verdicts;
     private final AtomicInteger waitsInVain = new AtomicInteger();
     private final Map<String, Integer> redisPorts = new HashMap<>();
+    private volatile long lateNanos = Long.MAX_VALUE;
     private volatile boolean stopped;
 
     /**
      * What is to be done.
      *
      * @param names of the nodes, two or more
-     * @param clients how many there are
-     * @param components sets of keys in use at a time: the fewer, the sooner each has had its calls, and is judged
+     * @param clients how many {@link ChaosClient}s there are
      * @param length how long faults go on, if nothing is found
      * @param faults the kinds of faults that may happen; empty for all
      * @param seed from which everything follows that is drawn
      * @param shards true to enable, split, move, balance and archive shards meanwhile. That takes five nodes
      */
-    record Plan(
-            List<String> names,
-            int clients,
-            int components,
-            Duration length,
-            Set<String> faults,
-            long seed,
-            boolean shards) {}
+    record Plan(List<String> names, int clients, Duration length, Set<String> faults, long seed, boolean shards) {}
 
     /** Something that comes true by itself. */
     @FunctionalInterface
@@ -115,7 +111,7 @@ final class Chaos {
         this.directory = directory;
         this.timeline = new Timeline(directory.resolve("events.log"));
         this.random = new SplittableRandom(plan.seed());
-        this.keyspace = new Keyspace(plan.components(), plan.shards());
+        this.keyspace = new Keyspace(places(), plan.shards());
         this.verdicts = new Verdicts(
                 Stream.of(Check.values())
                         .filter(check -> plan.shards() || !check.needsShards())
@@ -129,6 +125,15 @@ final class Chaos {
 
     Timeline timeline() {
         return timeline;
+    }
+
+    Throughput throughput() {
+        return throughput;
+    }
+
+    /** Returns how many sets of keys are in use at a time. */
+    int places() {
+        return Math.ceilDiv(plan.clients(), ChaosClient.OF_A_PLACE);
     }
 
     Keyspace keyspace() {
@@ -146,6 +151,11 @@ final class Chaos {
     /** True when no further call is to begin. */
     boolean stopped() {
         return stopped;
+    }
+
+    /** Returns whether the time for faults is over. A long fault then ends early. */
+    boolean isLate() {
+        return recorder.nanos() > lateNanos;
     }
 
     /** Returns whether no further fault is to begin: data are harmed, the cluster is stuck, or the user asks. */
@@ -184,9 +194,10 @@ final class Chaos {
         int inVain = waitsInVain.get();
         long end = recorder.nanos() + (inVain == 0 ? RECOVERY_NANOS_MAX : inVain > SHORT_WAITS ? 0 : SHORT_WAIT_NANOS);
         while (!hope.fulfilled()) {
-            if (recorder.nanos() > end) {
+            boolean stalls = throughput.stalls(recorder.nanos());
+            if (stalls || recorder.nanos() > end) {
                 waitsInVain.incrementAndGet();
-                violation(Check.LIVENESS, failure);
+                violation(Check.LIVENESS, stalls ? STALL + ": " + failure : failure);
                 return false;
             }
             LockSupport.parkNanos(POLL_NANOS);
@@ -268,6 +279,7 @@ final class Chaos {
         List<String> names = plan.names();
         String nodeOfClock = names.get(1);
         String nodeOfDisk = names.getLast();
+        SlowDisks slowDisks = new SlowDisks(tools, directory);
         Path clock = directory.resolve("clock");
         MachineFaults.setClock(clock, 0);
         for (String name : plan.shards() ? names : List.<String>of()) {
@@ -276,17 +288,19 @@ final class Chaos {
         try (FaultNetwork network = new FaultNetwork(random.split());
                 HistoryFile file = new HistoryFile(history());
                 SmallDisk disk = new SmallDisk(tools, MemberFaults.data(directory, nodeOfDisk));
-                ClusterProcesses cluster =
-                        new ClusterProcesses(directory, names, ARGUMENTS, network, (name, _, arguments) -> {
-                            List<String> command = command(name, arguments);
-                            return name.equals(nodeOfClock) ? MachineFaults.withClock(clock, command) : command;
-                        });
+                ClusterProcesses cluster = new ClusterProcesses(
+                        directory,
+                        names,
+                        ARGUMENTS,
+                        network,
+                        (name, _, arguments) -> MachineFaults.command(
+                                name, slowDisks, name.equals(nodeOfClock) ? clock : null, command(name, arguments)));
                 ShardChaos shards = plan.shards()
                         ? new ShardChaos(this, cluster, redisPorts, directory, plan.length(), random.split())
                         : null) {
             Map<String, Fault> ofProcesses = new ProcessFaults(cluster).all();
             ofProcesses.putAll(
-                    new MachineFaults(cluster, directory, tools, disk, nodeOfDisk, clock, nodeOfClock).all());
+                    new MachineFaults(this, cluster, directory, slowDisks, disk, nodeOfDisk, clock, nodeOfClock).all());
             ofProcesses.putAll(new MemberFaults(cluster, directory).all());
             Map<String, Fault> ofNetwork = new NetworkFaults(network, names).all();
             if (shards != null) {
@@ -304,7 +318,8 @@ final class Chaos {
         List<String> line = new ArrayList<>(arguments);
         if (plan.shards()) {
             // More nodes share the processors.
-            options.addAll(List.of("-XX:TieredStopAtLevel=1", "-Dvarve.warm-up=false"));
+            options.addAll(
+                    List.of("-XX:TieredStopAtLevel=1", "-XX:-UseG1GC", "-XX:+UseSerialGC", "-Dvarve.warm-up=false"));
             line.add("--resp=127.0.0.1:" + redisPorts.get(node));
         }
         return Program.command(options, line);
@@ -362,16 +377,23 @@ final class Chaos {
         threads.add(Thread.startVirtualThread(leaders));
         threads.add(Thread.ofPlatform().name("judge").start(judge));
         threads.add(Thread.startVirtualThread(new Filler(this, direct, random.split())));
-        int spanning = shards == null ? 0 : 2 * plan.clients() / 3;
-        for (int i = 0; i < plan.clients() - spanning; i++) {
-            threads.add(
-                    Thread.startVirtualThread(new ChaosClient(i, this, i % 3 == 0 ? fronts : direct, random.split())));
+        if (shards != null) {
+            attempt(Check.HARNESS, () -> shards.start(threads));
+        }
+        for (int i = 0; i < plan.clients(); i++) {
+            threads.add(Thread.startVirtualThread(
+                    new ChaosClient(i, this, i % ChaosClient.OF_A_PLACE == 0 ? fronts : direct, random.split())));
         }
         if (shards != null) {
-            attempt(Check.HARNESS, () -> shards.start(spanning, threads));
+            attempt(Check.HARNESS, () -> shards.startOperator(threads));
         }
         say("the faults begin");
-        nemesis.run(plan.length().toNanos());
+        lateNanos = recorder.nanos() + plan.length().toNanos();
+        nemesis.run();
+        if (shards != null) {
+            attempt(Check.HARNESS, shards::awaitEnough);
+        }
+        throughput.end(recorder.nanos());
         stopped = true;
         say("the faults have ended, and the last checks begin");
         for (Thread thread : threads) {
@@ -391,11 +413,13 @@ final class Chaos {
         try {
             while (true) {
                 Thread.sleep(PROGRESS);
-                say("%s%d faults, calls %s, %s%d findings"
+                say("%s%d faults, calls %s, %s; %d sets of keys to check, %s%d findings"
                         .formatted(
                                 stopped ? "last checks; " : "",
                                 nemesis.total(),
                                 timeline.outcomes(),
+                                throughput.summary(recorder.nanos()),
+                                keyspace.retired().size(),
                                 shards == null ? "" : shards.progress() + ", ",
                                 findings().size()));
             }
@@ -493,6 +517,7 @@ final class Chaos {
                 "\n",
                 "chaos: %d of %d s, seed %d: %s"
                         .formatted(nemesis.seconds(), plan.length().toSeconds(), plan.seed(), timeline.outcomes()),
+                throughput.summary(recorder.nanos()),
                 "%d faults of %d kinds: %s"
                         .formatted(nemesis.total(), nemesis.counts().size(), nemesis.counts()),
                 "%d messages between nodes sent twice; %s; %d answers that told of damage"

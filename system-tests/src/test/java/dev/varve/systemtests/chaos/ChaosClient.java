@@ -6,6 +6,7 @@ import dev.varve.testkit.history.Call;
 import dev.varve.testkit.history.Operation;
 import dev.varve.testkit.history.Outcome;
 import dev.varve.testkit.history.Recorder;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -18,10 +19,25 @@ import org.jspecify.annotations.Nullable;
  * A client that makes one call after the other, to a node that it changes now and then, and when it is not served. Half
  * of its writes have an {@code Idempotency-Key}: these it repeats until it knows how they ended, and some of them again
  * later, when they must change nothing.
+ *
+ * <p>Three clients share a place of the {@link Keyspace}. The third one only reads, from any node and with little
+ * patience. So a node that is cut off is still asked while the writers wait, or write on the other side.
  */
 final class ChaosClient implements Runnable {
 
+    static final int OF_A_PLACE = 3;
+
     private static final long THINKING_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(30);
+
+    /**
+     * With shards, the processors limit the rate. So a client outside the lanes pauses for up to so many times the
+     * duration of its last call. That leaves time for jobs and spanning commands, however slow the machine is.
+     */
+    private static final int YIELD_FACTOR = 4;
+
+    private static final long YIELD_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
+
+    private static final Duration READER_TIMEOUT = Duration.ofMillis(700);
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
     private static final int ATTEMPTS_MAX = 4;
 
@@ -29,6 +45,8 @@ final class ChaosClient implements Runnable {
     private static final int EARLY_MILLIS_MAX = 500;
 
     private final int number;
+    private final int place;
+    private final boolean onlyReads;
     private final Chaos chaos;
     private final RandomGenerator random;
     private final List<String> urls;
@@ -42,6 +60,8 @@ final class ChaosClient implements Runnable {
     /** @param urls of the nodes, by a way of its own or directly */
     ChaosClient(int number, Chaos chaos, List<String> urls, RandomGenerator random) {
         this.number = number;
+        this.place = number / OF_A_PLACE;
+        this.onlyReads = number % OF_A_PLACE == OF_A_PLACE - 1;
         this.chaos = chaos;
         this.urls = urls;
         this.random = random;
@@ -50,13 +70,16 @@ final class ChaosClient implements Runnable {
 
     @Override
     public void run() {
+        boolean yields = chaos.hasShards() && place >= Keyspace.LANES;
         try {
             while (!chaos.stopped()) {
-                call();
+                Call call = call();
                 if (repetitions.size() > 5 || (!repetitions.isEmpty() && random.nextInt(10) == 0)) {
                     repeat(repetitions.remove());
                 }
-                LockSupport.parkNanos(random.nextLong(THINKING_NANOS_MAX));
+                long yielded =
+                        yields && isAnswered(call.outcome()) ? YIELD_FACTOR * (call.endNanos() - call.beginNanos()) : 0;
+                LockSupport.parkNanos(random.nextLong(Math.clamp(yielded, THINKING_NANOS_MAX, YIELD_NANOS_MAX)));
             }
             while (!repetitions.isEmpty()) {
                 repeat(repetitions.remove());
@@ -66,16 +89,19 @@ final class ChaosClient implements Runnable {
         }
     }
 
-    private void call() throws InterruptedException {
-        Component component = chaos.keyspace().acquire(random);
+    private Call call() throws InterruptedException {
+        Component component = chaos.keyspace().acquire(place);
         Operation operation = draw(component);
         boolean once = !operation.kind().reads() && random.nextBoolean();
         String key = once ? "client-" + number + "-" + calls : null;
         Recorder.Begun begun = chaos.recorder().begin(number, operation);
         StoreClient.Answer answer = send(operation, key);
         Call call = begun.end(answer.outcome(), answer.revision());
-        chaos.timeline().ended(call);
+        chaos.timeline().ended(call, place);
         Outcome.Kind outcome = answer.outcome().kind();
+        if (isAnswered(answer.outcome())) {
+            chaos.throughput().called(call.endNanos());
+        }
         if (key != null
                 && outcome != Outcome.Kind.UNKNOWN
                 && outcome != Outcome.Kind.REFUSED
@@ -93,11 +119,19 @@ final class ChaosClient implements Runnable {
             component.add(Call.expiry(call, TimeUnit.MILLISECONDS.toNanos(lifetime - EARLY_MILLIS_MAX)));
         }
         component.release(call);
+        return call;
+    }
+
+    private static boolean isAnswered(Outcome outcome) {
+        return outcome.kind() == Outcome.Kind.DONE || outcome.kind() == Outcome.Kind.MISSED;
     }
 
     private Operation draw(Component component) {
         List<String> keys = component.keys();
         String key = keys.get(random.nextInt(keys.size()));
+        if (onlyReads) {
+            return Operation.get(key);
+        }
         String value = "v" + number + "." + calls++;
         int kind = random.nextInt(20);
         return switch (component.shape()) {
@@ -136,15 +170,14 @@ final class ChaosClient implements Runnable {
         StoreClient.Answer answer = StoreClient.Answer.of(Outcome.refused());
         for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
             answer = attempt(operation, key);
-            Outcome.Kind outcome = answer.outcome().kind();
-            if (outcome == Outcome.Kind.DONE || outcome == Outcome.Kind.MISSED) {
+            if (isAnswered(answer.outcome())) {
                 return answer;
             }
-            unknown |= outcome == Outcome.Kind.UNKNOWN;
+            unknown |= answer.outcome().kind() == Outcome.Kind.UNKNOWN;
             node = (node + 1) % urls.size();
             LockSupport.parkNanos(PAUSE_NANOS);
             boolean harmless = operation.kind().reads() || key != null || !unknown;
-            if (!harmless || chaos.stopped()) {
+            if (!harmless || onlyReads || chaos.stopped()) {
                 break;
             }
         }
@@ -152,11 +185,12 @@ final class ChaosClient implements Runnable {
     }
 
     private StoreClient.Answer attempt(Operation operation, @Nullable String key) throws InterruptedException {
-        if (random.nextInt(50) == 0) {
+        if (onlyReads || random.nextInt(50) == 0) {
             node = random.nextInt(urls.size());
         }
         String consistency = random.nextInt(5) == 0 ? "lease" : "linearizable";
-        StoreClient.Answer answer = chaos.http().send(urls.get(node), operation, key, consistency);
+        StoreClient.Terms terms = new StoreClient.Terms(consistency, onlyReads ? READER_TIMEOUT : StoreClient.TIMEOUT);
+        StoreClient.Answer answer = chaos.http().send(urls.get(node), operation, key, terms);
         if (answer.trouble() != null) {
             chaos.violation(Check.ANSWERS, "an answer that should not be: " + answer.trouble());
         }
@@ -165,8 +199,7 @@ final class ChaosClient implements Runnable {
 
     private void repeat(Repetition repetition) throws InterruptedException {
         StoreClient.Answer again = send(repetition.operation(), repetition.key());
-        Outcome.Kind outcome = again.outcome().kind();
-        boolean answered = outcome == Outcome.Kind.DONE || outcome == Outcome.Kind.MISSED;
+        boolean answered = isAnswered(again.outcome());
         if (answered
                 && !(again.outcome().equals(repetition.answer().outcome())
                         && again.revision() == repetition.answer().revision())) {

@@ -26,7 +26,8 @@ import org.junit.jupiter.params.provider.EnumSource;
  *
  * <p>Clients write and read single keys, counters and groups of keys through all nodes, some with conditions or a time
  * to live. One or two faults happen at a time, half of them to the leader. The wall clock of one node is always two
- * hours ahead. Faults for which this machine lacks a tool or right are left out.
+ * hours ahead. Partitions have any two sides, and elections also happen while all disks are slow. Faults for which this
+ * machine lacks a tool or right are left out.
  *
  * <p>All calls must be linearizable: 503 and 507 mean "not applied", 504 and lost answers "perhaps, at any time from
  * now on". The checker can order only short histories, so each set of keys is checked after 220 calls, and an undecided
@@ -38,11 +39,15 @@ import org.junit.jupiter.params.provider.EnumSource;
  * revisions must be in order only for each key. Further clients span shards with {@link WriterLists}, which must be
  * serializable, and with {@link Accounts}, which must keep their sum, also in {@link Restores}. In the end every job
  * has ended, no prepared row stays, and the replicas of each shard are equal. A run goes on until it has split, moved,
- * drained and spanned shards, and fails if it never does.
+ * drained and spanned shards, without faults once its time is over, and fails if it never does. Each third fault is
+ * {@linkplain JobAim aimed} at a step of a job.
  *
- * <p>A run prints its progress each minute, each finding at once, and in the end a verdict on each {@link Check}. The
- * faults end early if data are harmed, if the cluster does not recover, or if the run's directory gets a file
- * {@code stop}.
+ * <p>After each fault, each set of keys must take a write again. A run fails if no call completes for a minute while
+ * the cluster is sound.
+ *
+ * <p>A run prints its progress and its rate each minute, each finding at once, and in the end a verdict on each
+ * {@link Check}. The faults end early if data are harmed, if the cluster does not recover, or if the run's directory
+ * gets a file {@code stop}.
  *
  * <p>Maven's profile {@code chaos} takes {@code -Dminutes} (10), {@code -Dseed}, {@code -Dnodes} (3), {@code -Dclients}
  * (32), {@code -Dshards} and {@code -Dfaults}, such as {@code kill,kill-all,pause}; a wrong name prints all kinds.
@@ -58,6 +63,7 @@ class ChaosTest {
     private static final int SECONDS = 30;
     private static final int SECONDS_WITH_SHARDS = 45;
     private static final int CLIENTS = 9;
+    private static final int CLIENTS_WITH_SHARDS = 30;
     private static final Path PLACE = Path.of("target", "chaos");
 
     @Test
@@ -81,10 +87,10 @@ class ChaosTest {
         Path directory = PLACE.resolve("seed-" + seed).toAbsolutePath();
         MemberFaults.empty(directory);
         Files.createDirectories(directory);
-        int clients = Integer.getInteger("varve.chaos.clients", CLIENTS);
+        int clients = Integer.getInteger("varve.chaos.clients", shards ? CLIENTS_WITH_SHARDS : CLIENTS);
         String faults = System.getProperty("varve.chaos.faults", "");
         Set<String> kinds = faults.isEmpty() ? Set.of() : Set.of(faults.split(","));
-        Chaos.Plan plan = new Chaos.Plan(names, clients, shards ? clients : 2 * clients, length, kinds, seed, shards);
+        Chaos.Plan plan = new Chaos.Plan(names, clients, length, kinds, seed, shards);
         Chaos chaos = new Chaos(new StoreClient(), plan, directory);
         System.out.println(chaos.run());
         System.out.println("timeline: " + directory.resolve("timeline.html"));
@@ -110,7 +116,7 @@ class ChaosTest {
         Files.createDirectories(directory);
         Chaos chaos = new Chaos(
                 new SpoiltClient(bug, new SplittableRandom(1)),
-                new Chaos.Plan(ClusterProcesses.NAMES, CLIENTS, 3, Duration.ofSeconds(90), Set.of(), 1, false),
+                new Chaos.Plan(ClusterProcesses.NAMES, CLIENTS, Duration.ofSeconds(90), Set.of(), 1, false),
                 directory);
         System.out.println(bug + " planted: " + chaos.run());
         assertThat(chaos.findings()).isNotEmpty();

@@ -38,7 +38,7 @@ final class Filler implements Runnable {
             for (long i = 0; !chaos.stopped(); i++) {
                 Operation put = Operation.put("filling/" + random.nextInt(KEYS), Payload.LONG + i);
                 StoreClient.Answer answer =
-                        chaos.http().send(urls.get(random.nextInt(urls.size())), put, null, "linearizable");
+                        chaos.http().send(urls.get(random.nextInt(urls.size())), put, null, StoreClient.Terms.USUAL);
                 boolean served = answer.outcome().kind() == Outcome.Kind.DONE;
                 LockSupport.parkNanos(served ? thinking : PAUSE_NANOS);
             }

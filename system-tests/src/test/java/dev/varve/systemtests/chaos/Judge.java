@@ -127,7 +127,7 @@ final class Judge implements Runnable {
         boolean done = chaos.await("nobody could read " + component.keys() + " once more", () -> {
             Recorder.Begun begun = chaos.recorder().begin(JUDGE, operation);
             StoreClient.Answer answer =
-                    chaos.http().send(urls.get(next++ % urls.size()), operation, null, "linearizable");
+                    chaos.http().send(urls.get(next++ % urls.size()), operation, null, StoreClient.Terms.USUAL);
             if (answer.outcome().kind() == Outcome.Kind.DONE) {
                 return read.add(begun.end(answer.outcome(), answer.revision()));
             }

@@ -6,13 +6,18 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntFunction;
 import java.util.random.RandomGenerator;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The keys of a run. At any time there are a few components, each a key or a small group of keys that nothing else is
  * done with; one that has had enough calls is replaced by a new one with other keys, and goes to the judge. So what the
- * checker must bring into an order stays small. Thread-safe.
+ * checker must bring into an order stays small.
+ *
+ * <p>Each component has a <em>place</em>, and each client calls only one place. So a shard that is down holds up only
+ * its own clients. Thread-safe.
  */
 final class Keyspace {
 
@@ -24,10 +29,19 @@ final class Keyspace {
 
     private static final int GROUP = 4;
 
-    /** With shards, the keys lie in so many ranges, each with a boundary in its middle. */
+    /** With shards, so many ranges have a boundary in their middle. Each has the groups of one place. */
     static final int LANES = 2;
 
+    /**
+     * The prefixes of all other places: one in each of the first shards, and outside the lanes. A range over a boundary
+     * locks all keys between its ends, so it would hold up the calls on these.
+     */
+    private static final List<String> REGIONS = List.of("a/", "b/", "c0/c", "d/");
+
     private static final int NUMBER_MAX = 999_999;
+
+    /** Scatters the numbers over a region, so that both halves of a split get calls. Coprime to their count. */
+    private static final long SCATTER = 618_033;
 
     /** What is done with the keys of a component. */
     enum Shape {
@@ -45,7 +59,7 @@ final class Keyspace {
 
     private final List<Component> active = new ArrayList<>();
     private final ConcurrentLinkedQueue<Component> retired = new ConcurrentLinkedQueue<>();
-    private final boolean nests;
+    private final boolean hasShards;
     private int made;
     private int numbers;
 
@@ -53,20 +67,18 @@ final class Keyspace {
     static final class Component {
 
         private final Shape shape;
-        private final List<String> keys = new ArrayList<>();
+        private final List<String> keys;
         private final List<Call> calls = new ArrayList<>();
         private int begun;
         private int inFlight;
         private int unknownWrites;
         private long lastEndNanos;
 
-        Component(int number, Shape shape, boolean nests) {
+        Component(Shape shape, IntFunction<String> key) {
             this.shape = shape;
-            boolean single = shape == Shape.SINGLE || shape == Shape.COUNTER;
-            for (int i = 0; i < (single ? 1 : GROUP); i++) {
-                boolean upper = single ? number / 8 % 2 == 0 : i >= GROUP / 2;
-                keys.add(nests ? nested(number / 4 % LANES, number, upper, "k" + i) : "c%06d/k%d".formatted(number, i));
-            }
+            this.keys = IntStream.range(0, shape == Shape.SINGLE || shape == Shape.COUNTER ? 1 : GROUP)
+                    .mapToObj(key)
+                    .toList();
         }
 
         Shape shape() {
@@ -116,21 +128,25 @@ final class Keyspace {
         }
     }
 
-    /**
-     * Makes the first components.
-     *
-     * @param components how many there are at a time
-     * @param nests true for {@linkplain #nested keys on both sides of a boundary}
-     */
-    Keyspace(int components, boolean nests) {
-        this.nests = nests;
-        for (int i = 0; i < components; i++) {
-            active.add(make());
+    /** Makes the first component of each place. */
+    Keyspace(int places, boolean hasShards) {
+        this.hasShards = hasShards;
+        for (int place = 0; place < places; place++) {
+            active.add(make(place));
         }
     }
 
-    private Component make() {
-        return new Component(newNumber(), Shape.values()[made++ % Shape.values().length], nests);
+    private Component make(int place) {
+        int number = newNumber();
+        if (hasShards && place < LANES) {
+            boolean wasGroup = place < active.size() ? active.get(place).shape == Shape.GROUP : place % 2 == 1;
+            return new Component(
+                    wasGroup ? Shape.MIXED : Shape.GROUP, i -> nested(place, number, i >= GROUP / 2, "k" + i));
+        }
+        String region = REGIONS.get(place % REGIONS.size());
+        return new Component(
+                Shape.values()[made++ % Shape.values().length],
+                i -> "%s%06d/k%d".formatted(region, number * SCATTER % (NUMBER_MAX + 1), i));
     }
 
     /** Returns a number for unused keys. */
@@ -157,13 +173,12 @@ final class Keyspace {
         return keys.get(random.nextInt(keys.size()));
     }
 
-    /** A component for one call, to be released with it. */
-    synchronized Component acquire(RandomGenerator random) {
-        int place = random.nextInt(active.size());
+    /** Returns the component of a place for one call, to be released with it. */
+    synchronized Component acquire(int place) {
         Component component = active.get(place);
         if (component.begin()) {
             retired.add(component);
-            active.set(place, make());
+            active.set(place, make(place));
         }
         return component;
     }

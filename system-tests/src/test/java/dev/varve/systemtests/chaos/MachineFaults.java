@@ -3,7 +3,6 @@ package dev.varve.systemtests.chaos;
 import dev.varve.storage.format.FileKind;
 import dev.varve.systemtests.BitRot;
 import dev.varve.systemtests.ClusterProcesses;
-import dev.varve.systemtests.Program;
 import dev.varve.systemtests.ServerProcess;
 import dev.varve.testkit.MissingTool;
 import java.io.IOException;
@@ -15,10 +14,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** What happens to the disk and the clock of a node, as far as this machine has the tools and the rights for it. */
 final class MachineFaults {
@@ -27,6 +27,7 @@ final class MachineFaults {
     static final String FLIP = "flip";
 
     private static final int SLOW_MILLIS_MAX = 300;
+    private static final int SLOW_ELECTION_MILLIS_MAX = 900;
     private static final int JUMP_SECONDS_MAX = 10_000;
 
     /** The clock of one node is always wrong by so much. */
@@ -35,9 +36,10 @@ final class MachineFaults {
     /** Generous: the machine may be busy with other things. */
     private static final Duration HEALING = Duration.ofMinutes(5);
 
+    private final Chaos chaos;
     private final ClusterProcesses cluster;
     private final Path directory;
-    private final Tools tools;
+    private final SlowDisks slowDisks;
     private final SmallDisk disk;
     private final String nodeOfDisk;
     private final Path clock;
@@ -51,16 +53,18 @@ final class MachineFaults {
      * @param clock the file from which one node has its time of day
      */
     MachineFaults(
+            Chaos chaos,
             ClusterProcesses cluster,
             Path directory,
-            Tools tools,
+            SlowDisks slowDisks,
             SmallDisk disk,
             String nodeOfDisk,
             Path clock,
             String nodeOfClock) {
+        this.chaos = chaos;
         this.cluster = cluster;
         this.directory = directory;
-        this.tools = tools;
+        this.slowDisks = slowDisks;
         this.disk = disk;
         this.nodeOfDisk = nodeOfDisk;
         this.clock = clock;
@@ -70,10 +74,11 @@ final class MachineFaults {
     Map<String, Fault> all() {
         Map<String, Fault> faults = new TreeMap<>();
         faults.put(FLIP, this::flip);
-        if (Tools.onPath("strace")) {
+        if (!slowDisks.library().isEmpty()) {
             faults.put("slow-disk", this::slowDisk);
+            faults.put("slow-election", this::slowElection);
         } else {
-            System.out.println(MissingTool.skip("no disk will be slow: strace is not installed"));
+            System.out.println(MissingTool.skip("no disk will be slow: gcc or libc6-dev is not installed"));
         }
         if (disk.mounted()) {
             faults.put("full-disk", this::fullDisk);
@@ -127,23 +132,37 @@ final class MachineFaults {
         return names != null && Stream.of(names).anyMatch(name -> name.endsWith("." + FileKind.MANIFEST.suffix()));
     }
 
-    private String slowDisk(String target, long hold, RandomGenerator random) throws IOException, InterruptedException {
+    private String slowDisk(String target, long hold, RandomGenerator random) throws IOException {
         int millis = 20 + random.nextInt(SLOW_MILLIS_MAX);
-        Process strace = tools.start(
-                "strace",
-                "-f",
-                "-p",
-                "" + cluster.node(target).pid(),
-                "-o",
-                "/dev/null",
-                "-e",
-                "trace=fdatasync",
-                "-e",
-                "inject=fdatasync:delay_enter=" + TimeUnit.MILLISECONDS.toMicros(millis));
+        slowDisks.delay(List.of(target), millis);
         LockSupport.parkNanos(hold);
-        strace.destroy();
-        var _ = Program.exitCode(strace);
+        slowDisks.delay(List.of(target), 0);
         return millis + " ms a sync";
+    }
+
+    /**
+     * Makes all disks slow, and restarts the target or all nodes. The disks stay slow until a write is acknowledged, so
+     * the elections must succeed on them.
+     */
+    private String slowElection(String target, long hold, RandomGenerator random)
+            throws IOException, InterruptedException {
+        int millis = random.nextInt(SLOW_MILLIS_MAX, SLOW_ELECTION_MILLIS_MAX + 1);
+        List<String> killed = random.nextBoolean() ? cluster.names() : List.of(target);
+        slowDisks.delay(cluster.names(), millis);
+        try {
+            killed.forEach(node -> cluster.node(node).kill());
+            long begin = chaos.recorder().nanos();
+            for (String node : killed) {
+                cluster.node(node).launch();
+            }
+            LockSupport.parkNanos(hold);
+            chaos.await(
+                    "nobody can write after a restart of " + killed + ", while each sync takes " + millis + " ms",
+                    () -> chaos.timeline().placesWrittenSince(begin) > 0 || chaos.isLate());
+        } finally {
+            slowDisks.delay(cluster.names(), 0);
+        }
+        return millis + " ms a sync on all nodes, " + killed + " restarted";
     }
 
     private String fullDisk(String target, long hold, RandomGenerator random) throws IOException, InterruptedException {
@@ -174,20 +193,23 @@ final class MachineFaults {
     }
 
     /**
-     * The command of a process that has its time of day from a file, where that can be done; monotonic time stays true.
+     * The command of a node whose disk can be made slow, as far as that can be done.
+     *
+     * @param clock the file from which it has its time of day, or null; monotonic time stays true
      */
-    static List<String> withClock(Path clock, List<String> command) {
-        List<String> whole = new ArrayList<>();
-        for (Path library : Tools.faketime()) {
+    static List<String> command(String node, SlowDisks slowDisks, @Nullable Path clock, List<String> command) {
+        List<String> whole = new ArrayList<>(List.of("env", slowDisks.variable(node)));
+        List<Path> libraries = new ArrayList<>(slowDisks.library());
+        if (clock != null) {
+            libraries.addAll(Tools.faketime());
             whole.addAll(List.of(
-                    "env",
-                    "LD_PRELOAD=" + library,
                     "FAKETIME_TIMESTAMP_FILE=" + clock,
                     "FAKETIME_CACHE_DURATION=1",
                     "FAKETIME_DONT_FAKE_MONOTONIC=1",
                     "FAKETIME_FORCE_MONOTONIC_FIX=0", // Otherwise all timed waits of the JVM return at once.
                     "DONT_FAKE_MONOTONIC=1"));
         }
+        whole.add(libraries.stream().map(Path::toString).collect(Collectors.joining(":", "LD_PRELOAD=", "")));
         whole.addAll(command);
         return whole;
     }

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
@@ -14,19 +15,22 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Lets faults happen, in rounds: one, or one to a process and one to the network at once, then peace until writing goes
- * on, and now and then until all nodes have caught up. If they do not, that is a finding as well. For one thread.
+ * on, and now and then until all nodes have caught up. If they do not, that is a finding as well. With shards, some
+ * rounds are {@linkplain JobAim aimed at a job}. For one thread.
  */
 final class Nemesis {
 
     private static final long HOLD_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(200);
     private static final long HOLD_NANOS_MAX = TimeUnit.SECONDS.toNanos(4);
     private static final long PEACE_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
-    private static final int WRITES_OF_RECOVERY = 20;
-
-    /** A run that has done too little with its shards goes on for so long at most. */
-    private static final long OVERTIME_NANOS = TimeUnit.MINUTES.toNanos(3);
-
     private static final int ROUNDS_BETWEEN_COMPARISONS = 6;
+
+    /** The first round is aimed, since shards are enabled only once. */
+    private static final int ROUNDS_BETWEEN_AIMS = 3;
+
+    /** The faults that take effect at once, and can break a step. */
+    private static final Set<String> AIMED =
+            Set.of("kill", "kill-all", "pause", "isolate", "partition", "partition-reset");
 
     private final Chaos chaos;
     private final ClusterProcesses cluster;
@@ -35,8 +39,10 @@ final class Nemesis {
     private final SplittableRandom random;
     private final Map<String, Fault> ofProcesses;
     private final Map<String, Fault> ofNetwork;
+    private final Map<String, Fault> ofJobs = new TreeMap<>();
     private final Map<String, Integer> counts = new TreeMap<>();
     private final List<String> order = new ArrayList<>();
+    private final List<String> aimedOrder = new ArrayList<>();
     private int rounds;
     private long lastedNanos;
 
@@ -55,36 +61,30 @@ final class Nemesis {
         this.ofProcesses = ofProcesses;
         this.ofNetwork = ofNetwork;
         this.random = random;
+        ofJobs.putAll(ofProcesses);
+        ofJobs.putAll(ofNetwork);
+        ofJobs.keySet().retainAll(AIMED);
     }
 
-    /** Goes on until the time is over, or the run {@linkplain Chaos#isOver is}. */
-    void run(long nanos) {
+    /** Goes on until the run is {@linkplain Chaos#isLate late} or {@linkplain Chaos#isOver over}. */
+    void run() {
         long begin = chaos.recorder().nanos();
-        long end = begin + nanos;
-        while (chaos.recorder().nanos() < end + overtimeNanos() && !chaos.isOver()) {
-            LockSupport.parkNanos(random.nextLong(PEACE_NANOS_MAX));
+        chaos.throughput().recovered(begin);
+        while (!chaos.isLate() && !chaos.isOver()) {
             chaos.attempt(Check.HARNESS, this::round);
         }
         lastedNanos = chaos.recorder().nanos() - begin;
     }
 
-    private long overtimeNanos() {
-        return shards != null && shards.lack() != null ? OVERTIME_NANOS : 0;
-    }
-
     private void round() throws IOException, InterruptedException {
-        int kind = random.nextInt(5);
-        boolean both = !ofProcesses.isEmpty() && !ofNetwork.isEmpty();
-        Thread second = null;
-        if (both && kind == 0) {
-            Strike beside = draw(ofNetwork);
-            second = Thread.startVirtualThread(() -> strike(beside));
+        if (shards != null && !ofJobs.isEmpty() && rounds % ROUNDS_BETWEEN_AIMS == 0) {
+            strikeJob(shards.aim());
+        } else {
+            LockSupport.parkNanos(random.nextLong(PEACE_NANOS_MAX));
+            strikeAny();
         }
-        strike(draw((both ? kind <= 2 : ofNetwork.isEmpty()) ? ofProcesses : ofNetwork));
-        if (second != null) {
-            second.join();
-        }
-        if (chaos.awaitReady(cluster) && awaitWrites() && ++rounds % ROUNDS_BETWEEN_COMPARISONS == 0) {
+        rounds++;
+        if (chaos.awaitReady(cluster) && awaitWrites() && rounds % ROUNDS_BETWEEN_COMPARISONS == 0 && !chaos.isLate()) {
             if (shards != null) {
                 shards.awaitWhole();
             }
@@ -92,27 +92,57 @@ final class Nemesis {
         }
     }
 
-    /** The next fault, and the node that it affects. */
-    private record Strike(String kind, Fault fault, String target, long holdNanos, SplittableRandom random) {}
-
-    /** All kinds are equally likely. Half of the faults affect a leader. */
-    private Strike draw(Map<String, Fault> faults) {
-        if (order.stream().noneMatch(faults::containsKey)) {
-            order.addAll(faults.keySet());
+    private void strikeJob(JobAim aim) throws IOException {
+        Strike drawn = draw(ofJobs, aimedOrder);
+        JobAim.Hit hit = aim.await(random);
+        if (hit != null) {
+            strike(new Strike(drawn.kind, drawn.fault, hit.node(), hit.words() + " ", drawn.holdNanos, drawn.random));
+        } else if (!chaos.isLate()) {
+            strike(drawn);
         }
-        List<String> left = order.stream().filter(faults::containsKey).toList();
+    }
+
+    private void strikeAny() throws InterruptedException {
+        int kind = random.nextInt(5);
+        boolean both = !ofProcesses.isEmpty() && !ofNetwork.isEmpty();
+        Thread second = null;
+        if (both && kind == 0) {
+            Strike beside = draw(ofNetwork, order);
+            second = Thread.startVirtualThread(() -> strike(beside));
+        }
+        strike(draw((both ? kind <= 2 : ofNetwork.isEmpty()) ? ofProcesses : ofNetwork, order));
+        if (second != null) {
+            second.join();
+        }
+    }
+
+    /** The next fault, the node that it affects, and words for what it is aimed at. */
+    private record Strike(
+            String kind, Fault fault, String target, String aim, long holdNanos, SplittableRandom random) {}
+
+    /**
+     * All kinds are equally likely. Half of the faults affect a leader.
+     *
+     * @param due the kinds that come before any kind is repeated
+     */
+    private Strike draw(Map<String, Fault> faults, List<String> due) {
+        if (due.stream().noneMatch(faults::containsKey)) {
+            due.addAll(faults.keySet());
+        }
+        List<String> left = due.stream().filter(faults::containsKey).toList();
         String kind = left.get(random.nextInt(left.size()));
-        order.remove(kind);
+        due.remove(kind);
         Fault fault = faults.get(kind);
         List<String> nodes = cluster.names();
         String leader = shards == null ? leaders.leader() : shards.anyLeader(leaders.leader(), random);
         String target = random.nextBoolean() ? leader : nodes.get(random.nextInt(nodes.size()));
         long hold = random.nextLong(HOLD_NANOS_MIN, HOLD_NANOS_MAX);
-        return new Strike(kind, Objects.requireNonNull(fault), target, hold, random.split());
+        return new Strike(kind, Objects.requireNonNull(fault), target, "", hold, random.split());
     }
 
     private void strike(Strike strike) {
         long begin = chaos.recorder().nanos();
+        chaos.throughput().faultBegins(begin);
         String said = "";
         try {
             said = strike.fault().strike(strike.target(), strike.holdNanos(), strike.random());
@@ -124,7 +154,7 @@ final class Nemesis {
         chaos.timeline()
                 .fault(
                         strike.kind(),
-                        strike.target() + " " + said,
+                        strike.target() + " " + strike.aim() + said,
                         begin,
                         chaos.recorder().nanos());
         synchronized (counts) {
@@ -132,12 +162,14 @@ final class Nemesis {
         }
     }
 
+    /** Waits for a write in each place, since the writes of one healthy shard would hide a stuck one. */
     private boolean awaitWrites() throws IOException, InterruptedException {
-        long goal = chaos.timeline().writes() + WRITES_OF_RECOVERY;
+        long begin = chaos.recorder().nanos();
+        chaos.throughput().recovered(begin);
         return chaos.awaitInPeace(
                         cluster,
-                        "nobody can write although nothing is done to the nodes",
-                        () -> chaos.timeline().writes() >= goal)
+                        "some keys cannot be written although nothing is done to the nodes",
+                        () -> chaos.timeline().placesWrittenSince(begin) == chaos.places())
                 && (shards == null || shards.awaitSpanningWrites());
     }
 

@@ -3,6 +3,7 @@ package dev.varve.systemtests.chaos;
 import dev.varve.testkit.network.Conditions;
 import dev.varve.testkit.network.FaultProxy;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -25,8 +26,10 @@ final class NetworkFaults {
 
     Map<String, Fault> all() {
         Map<String, Fault> faults = new TreeMap<>();
-        faults.put("isolate", (target, hold, random) -> isolate(target, hold));
-        faults.put("isolate-reset", (target, hold, random) -> refuse(target, others(target), hold));
+        faults.put("isolate", (target, hold, random) -> partition(List.of(target), false, hold));
+        faults.put("isolate-reset", (target, hold, random) -> partition(List.of(target), true, hold));
+        faults.put("partition", (target, hold, random) -> partition(side(target, random), false, hold));
+        faults.put("partition-reset", (target, hold, random) -> partition(side(target, random), true, hold));
         faults.put("one-way-in", (target, hold, random) -> directed(target, hold, false, Conditions.CUT));
         faults.put("one-way-out", (target, hold, random) -> directed(target, hold, true, Conditions.CUT));
         faults.put("silence", this::silence);
@@ -48,22 +51,39 @@ final class NetworkFaults {
         return nodes.stream().filter(node -> !node.equals(target)).toList();
     }
 
-    private String isolate(String target, long hold) {
-        return both(target, hold, Conditions.CUT);
+    /** Draws the target and some others, but leaves two if it can. A side of one node is the fault {@code isolate}. */
+    private List<String> side(String target, RandomGenerator random) {
+        List<String> side = new ArrayList<>(others(target));
+        Collections.shuffle(side, random);
+        side.addFirst(target);
+        return side.subList(0, nodes.size() < 4 ? nodes.size() - 1 : random.nextInt(2, nodes.size() - 1));
+    }
+
+    private String partition(List<String> side, boolean resets, long hold) {
+        List<String> rest = nodes.stream().filter(node -> !side.contains(node)).toList();
+        separate(side, rest, resets, true);
+        LockSupport.parkNanos(hold);
+        separate(side, rest, resets, false);
+        return side + " from " + rest;
+    }
+
+    private void separate(List<String> side, List<String> rest, boolean resets, boolean cut) {
+        for (String one : side) {
+            for (String other : rest) {
+                if (resets) {
+                    network.refuse(one, other, cut);
+                } else {
+                    network.between(one, other, cut ? Conditions.CUT : Conditions.GOOD);
+                }
+            }
+        }
     }
 
     private String both(String target, long hold, Conditions conditions) {
         others(target).forEach(other -> network.between(target, other, conditions));
         LockSupport.parkNanos(hold);
         others(target).forEach(other -> network.between(target, other, Conditions.GOOD));
-        return conditions.equals(Conditions.CUT) ? "" : conditions.toString();
-    }
-
-    private String refuse(String target, List<String> others, long hold) {
-        others.forEach(other -> network.refuse(target, other, true));
-        LockSupport.parkNanos(hold);
-        others.forEach(other -> network.refuse(target, other, false));
-        return "from " + others;
+        return conditions.toString();
     }
 
     private String silence(String target, long hold, RandomGenerator random) {
@@ -109,13 +129,10 @@ final class NetworkFaults {
             if (random.nextBoolean()) {
                 others.remove(random.nextInt(others.size()));
             }
-            if (random.nextBoolean()) {
-                refuse(target, others, hold / times / 2);
-            } else {
-                others.forEach(other -> network.between(target, other, Conditions.CUT));
-                LockSupport.parkNanos(hold / times / 2);
-                others.forEach(other -> network.between(target, other, Conditions.GOOD));
-            }
+            boolean resets = random.nextBoolean();
+            separate(List.of(target), others, resets, true);
+            LockSupport.parkNanos(hold / times / 2);
+            separate(List.of(target), others, resets, false);
             LockSupport.parkNanos(hold / times / 2);
         }
         return times + " times";

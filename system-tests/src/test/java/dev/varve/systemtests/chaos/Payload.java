@@ -34,7 +34,7 @@ final class Payload {
         int bound = kind == 0 ? LONG_BYTES : kind < 5 ? MIDDLE_BYTES : SHORT_BYTES;
         StringBuilder text = new StringBuilder(name).append('|');
         for (int left = random.nextInt(bound); left > 0; left -= 10) {
-            text.append("%010d".formatted(random.nextInt(1_000_000_000)));
+            text.append(random.nextInt(1_000_000_000, 2_000_000_000));
         }
         return text.toString();
     }

@@ -160,6 +160,8 @@ final class Session implements AutoCloseable {
             chaos.timeline().note(nodes.get(node).url() + " " + reply);
             leave();
             LockSupport.parkNanos(PAUSE_NANOS);
+        } else {
+            chaos.throughput().commanded(chaos.recorder().nanos());
         }
         return reply;
     }

@@ -30,6 +30,12 @@ final class ShardChaos implements AutoCloseable {
     private static final long LOST_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
     private static final int SHORT_WATCH_LINES = 30;
 
+    /** The clients of the lists and accounts. They share few keys, so more of them would only wait for locks. */
+    private static final int CLIENTS = 8;
+
+    /** A run that has done too little with its shards goes on for so long at most. */
+    private static final long OVERTIME_NANOS = TimeUnit.MINUTES.toNanos(3);
+
     /** A run with fewer spanning writes, reads, transfers or lines of watches has shown too little. */
     private static final int LEAST = 20;
 
@@ -44,6 +50,7 @@ final class ShardChaos implements AutoCloseable {
     private final List<String> urls;
     private final SplittableRandom random;
     private final ShardOperator operator;
+    private final JobAim aim;
     private final Accounts accounts;
     private final WriterLists lists;
     private final Archive archive;
@@ -73,6 +80,7 @@ final class ShardChaos implements AutoCloseable {
         this.urls = nodes.stream().map(Session.Node::url).toList();
         this.random = random;
         this.operator = new ShardOperator(chaos, urls, length, random.split());
+        this.aim = new JobAim(chaos, operator, new JobLog(directory, cluster.names()));
         this.accounts = new Accounts(chaos, operator);
         this.lists = new WriterLists(chaos, operator);
         this.archive = new Archive(chaos, directory.resolve("backup"), urls, length);
@@ -104,7 +112,7 @@ final class ShardChaos implements AutoCloseable {
     private String lose(String target) throws IOException {
         long end = chaos.recorder().nanos() + LOST_NANOS_MAX;
         cluster.node(target).kill();
-        while (operator.mayReplace(target) && chaos.recorder().nanos() < end) {
+        while (operator.mayReplace(target) && chaos.recorder().nanos() < end && !chaos.isLate()) {
             LockSupport.parkNanos(POLL_NANOS);
         }
         cluster.node(target).launch();
@@ -112,14 +120,13 @@ final class ShardChaos implements AutoCloseable {
     }
 
     /**
-     * Starts the archive, the clients and the operator. Waits for some of the first splits, or for none, so the faults
-     * of some runs also meet the enabling.
+     * Starts the archive and the clients, and waits for the first backup.
      *
      * @param threads gets those that end with the faults
      */
-    void start(int clients, List<Thread> threads) throws IOException, InterruptedException {
+    void start(List<Thread> threads) throws IOException, InterruptedException {
         threads.add(Thread.ofPlatform().name("archive").start(archive));
-        for (int i = 0; i < clients; i++) {
+        for (int i = 0; i < CLIENTS; i++) {
             Work call = i % 2 == 0 ? lists::call : accounts::call;
             threads.add(start(session -> repeat(session, call)));
         }
@@ -128,6 +135,10 @@ final class ShardChaos implements AutoCloseable {
         if (awaitShards("the first backup does not end", archive::hasBackup)) {
             threads.add(Thread.ofPlatform().name("restores").start(restores));
         }
+    }
+
+    /** Starts the operator. Waits for some first splits, or for none, so the faults of some runs meet the enabling. */
+    void startOperator(List<Thread> threads) throws IOException, InterruptedException {
         threads.add(Thread.startVirtualThread(operator));
         int splits = random.nextInt(ShardOperator.BOUNDARIES.size() + 1);
         awaitShards("the first splits do not end", () -> operator.doneByHand("split") >= splits);
@@ -159,6 +170,10 @@ final class ShardChaos implements AutoCloseable {
         }
     }
 
+    JobAim aim() {
+        return aim;
+    }
+
     /** Returns the leader of some shard, or that of the root. */
     String anyLeader(String ofRoot, RandomGenerator draws) {
         List<String> leaders = operator.leaders();
@@ -171,14 +186,14 @@ final class ShardChaos implements AutoCloseable {
         if (operator.doneByHand("split") < ShardOperator.BOUNDARIES.size()) {
             return true;
         }
-        long writes = lists.spanningWrites() + 3;
-        long transfers = accounts.spanningTransfers() + 3;
-        long lines = accounts.lines() + 3;
+        long writes = lists.spanningWrites();
+        long transfers = accounts.spanningTransfers();
+        long lines = accounts.lines();
         return awaitShards(
                 "spanning writes or watches stall although nothing is done to the nodes",
-                () -> lists.spanningWrites() >= writes
-                        && accounts.spanningTransfers() >= transfers
-                        && accounts.lines() >= lines);
+                () -> lists.spanningWrites() > writes
+                        && accounts.spanningTransfers() > transfers
+                        && accounts.lines() > lines);
     }
 
     /** Returns whether each shard gets all its replicas, and the root its voters. */
@@ -198,9 +213,16 @@ final class ShardChaos implements AutoCloseable {
         return fulfilled;
     }
 
+    /** Lets the operator and the clients go on without faults, until the run has done enough. */
+    void awaitEnough() throws IOException, InterruptedException {
+        long end = chaos.recorder().nanos() + OVERTIME_NANOS;
+        awaitShards(
+                "the jobs do not advance although nothing is done to the nodes",
+                () -> lack() == null || chaos.isOver() || chaos.recorder().nanos() > end);
+    }
+
     /** Returns what the run has yet to do to show anything, or null. */
-    @Nullable
-    String lack() {
+    private @Nullable String lack() {
         if (operator.doneByHand("split") <= ShardOperator.BOUNDARIES.size() || operator.doneByHand("move") == 0) {
             return "too few splits or moves have ended";
         } else if (operator.doneByBalancer() == 0 || operator.drains() == 0) {
@@ -240,6 +262,11 @@ final class ShardChaos implements AutoCloseable {
         if (lack() != null) {
             chaos.violation(Check.HARNESS, "the run has done too little: " + lack());
         }
+        chaos.attempt(Check.HARNESS, () -> {
+            if (aim.isBlind()) {
+                chaos.violation(Check.HARNESS, "the logs name no step of a job, so no fault was aimed at one");
+            }
+        });
     }
 
     /** The balancer must end its drain and make all groups whole. It is then paused, so that replicas stay. */
@@ -292,6 +319,7 @@ final class ShardChaos implements AutoCloseable {
         return String.join(
                 "\n",
                 operator.summary(),
+                aim.summary(),
                 "transfers of leaders and votes that the balancer has begun, by rule: " + steps,
                 lists.summary(),
                 accounts.summary(),

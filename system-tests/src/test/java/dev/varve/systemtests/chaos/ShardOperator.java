@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShownKey;
+import dev.varve.sharding.catalogue.Job.Step;
 import java.net.URLEncoder;
 import java.time.Duration;
 import java.util.Collection;
@@ -34,7 +35,7 @@ final class ShardOperator implements Runnable {
     static final List<String> BOUNDARIES = List.of(Keyspace.middle(0), Accounts.balance(4), Keyspace.middle(1));
 
     /** Shards are never merged, and each idle replica costs processor time. So a few splits are spread over the run. */
-    private static final int SPLITS_MAX = 5;
+    private static final int SPLITS_MAX = 6;
 
     private static final int SHARDS_MAX = 10;
 
@@ -69,7 +70,13 @@ final class ShardOperator implements Runnable {
     private final AtomicInteger drains = new AtomicInteger();
     private final AtomicInteger stoppedDrains = new AtomicInteger();
     private volatile @Nullable ShardStatus last;
-    private long nextSplitNanos;
+
+    /** Whether a fault waits for a job. */
+    private volatile boolean hurried;
+
+    /** From then on a fault gets a split. If none waits, the split begins a while later. */
+    private volatile long nextSplitNanos;
+
     private long nextDrainNanos;
 
     /** When the present drain is stopped, even if its node is not empty. */
@@ -190,15 +197,35 @@ final class ShardOperator implements Runnable {
         return ask("POST", "/v1/shards/balancer?paused=true");
     }
 
+    /** Begins a job soon, and returns its steps. Returns none while the operator pauses. */
+    List<Step> hurry() {
+        ShardStatus status = last;
+        if (status == null || status.replicas() == 0) {
+            return List.of(Step.FLUSH, Step.WRITE, Step.LINK, Step.MEMBERS, Step.TRIM);
+        } else if (isCalm()) {
+            return List.of();
+        }
+        hurried = true;
+        return !boundaries.containsAll(BOUNDARIES) || isSplitDue(status)
+                ? List.of(Step.FLUSH, Step.WRITE, Step.LINK, Step.TRIM)
+                : List.of(Step.FETCH, Step.SWAP);
+    }
+
+    private boolean isSplitDue(ShardStatus status) {
+        boolean waitsForFault = !hurried && doneByHand("split") > BOUNDARIES.size();
+        return doneByHand("move") > 0
+                && chaos.recorder().nanos() > nextSplitNanos + (waitsForFault ? splitNanos / 2 : 0)
+                && status.shards().size() < SHARDS_MAX;
+    }
+
     private void beginJob(ShardStatus status) throws InterruptedException {
-        boolean hasMoved = doneByHand("move") > 0;
-        if (hasMoved
-                && chaos.recorder().nanos() > nextSplitNanos
-                && status.shards().size() < SHARDS_MAX
-                && split(status)) {
+        if (isSplitDue(status) && split(status)) {
             nextSplitNanos = chaos.recorder().nanos() + splitNanos;
-        } else if (!hasMoved || random.nextInt(10) == 0) {
-            move(any(status.shards()), status);
+            hurried = false;
+        } else if (hurried || doneByHand("move") == 0 || random.nextInt(10) == 0) {
+            if (move(any(status.shards()), status) && !isSplitDue(status)) {
+                hurried = false;
+            }
         }
     }
 
@@ -216,7 +243,7 @@ final class ShardOperator implements Runnable {
     }
 
     /** Half of the moves take the leader away. Some only add a replica, and the balancer or a move removes one. */
-    private void move(ShardStatus.Shard shard, ShardStatus status) throws InterruptedException {
+    private boolean move(ShardStatus.Shard shard, ShardStatus status) throws InterruptedException {
         List<String> free = status.nodes().stream()
                 .map(ShardStatus.Node::name)
                 .filter(node -> shard.on(node) == null)
@@ -228,10 +255,9 @@ final class ShardOperator implements Runnable {
                         : any(shard.replicas()).node());
         String target = "/v1/shards/move?shard=" + shard.id();
         if (shard.replicas().size() > status.replicas() || free.isEmpty()) {
-            ask("POST", target + from);
-        } else {
-            ask("POST", target + (random.nextInt(4) == 0 ? "" : from) + "&to=" + any(free));
+            return ask("POST", target + from);
         }
+        return ask("POST", target + (random.nextInt(4) == 0 ? "" : from) + "&to=" + any(free));
     }
 
     private <T> T any(List<T> some) {
@@ -324,6 +350,17 @@ final class ShardOperator implements Runnable {
                 : status.shards().stream()
                         .flatMap(shard -> Stream.ofNullable(shard.leader()))
                         .toList();
+    }
+
+    /** Returns the last known nodes of a shard. Its leader is there twice, so that it is drawn more often. */
+    List<String> nodesOf(int id) {
+        return Stream.ofNullable(last)
+                .flatMap(status -> status.shards().stream())
+                .filter(shard -> shard.id() == id)
+                .flatMap(shard -> Stream.concat(
+                        Stream.ofNullable(shard.leader()),
+                        shard.replicas().stream().map(ShardStatus.Replica::node)))
+                .toList();
     }
 
     /** Returns the last answer to {@link #status}, or null. */

@@ -40,11 +40,11 @@ final class SpoiltClient extends StoreClient {
     }
 
     @Override
-    Answer send(String url, Operation operation, @Nullable String idempotencyKey, String consistency)
+    Answer send(String url, Operation operation, @Nullable String idempotencyKey, Terms terms)
             throws InterruptedException {
         boolean trip = trips();
         if (bug == Bug.STALE_READ) {
-            return super.send(url, operation, idempotencyKey, "stale");
+            return super.send(url, operation, idempotencyKey, new Terms("stale", terms.timeout()));
         }
         if (trip && bug == Bug.LOST_WRITE && operation.kind() == Operation.Kind.PUT) {
             return Answer.of(Outcome.done());
@@ -52,12 +52,12 @@ final class SpoiltClient extends StoreClient {
         if (trip && bug == Bug.TORN_BATCH && operation.kind() == Operation.Kind.BATCH) {
             Answer last = Answer.of(Outcome.unknown());
             for (String key : operation.keys()) {
-                last = super.send(url, Operation.put(key, String.valueOf(operation.value())), null, consistency);
+                last = super.send(url, Operation.put(key, String.valueOf(operation.value())), null, terms);
             }
             return last;
         }
         if (trip && bug == Bug.DOUBLE_INCREMENT && operation.kind() == Operation.Kind.INCREMENT) {
-            super.send(url, operation, null, consistency);
+            super.send(url, operation, null, terms);
         }
         if (bug == Bug.EARLY_END && Payload.lifetimeMillis(operation.value()) != 0) {
             Thread.startVirtualThread(
@@ -68,9 +68,9 @@ final class SpoiltClient extends StoreClient {
                 && operation.kind().conditional()
                 && operation.kind() != Operation.Kind.DELETE) {
             Operation put = Operation.put(operation.keys().getFirst(), String.valueOf(operation.value()));
-            return super.send(url, put, null, consistency);
+            return super.send(url, put, null, terms);
         }
-        Answer answer = super.send(url, operation, idempotencyKey, consistency);
+        Answer answer = super.send(url, operation, idempotencyKey, terms);
         if (trip && bug == Bug.DOUBLE_APPLY && operation.kind() == Operation.Kind.PUT) {
             Thread.startVirtualThread(() -> sendLater(url, operation));
         }
@@ -84,7 +84,7 @@ final class SpoiltClient extends StoreClient {
     private void sendLater(String url, Operation operation) {
         LockSupport.parkNanos(LATER_NANOS);
         try {
-            super.send(url, operation, null, "linearizable");
+            super.send(url, operation, null, Terms.USUAL);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -28,10 +28,12 @@ import org.jspecify.annotations.Nullable;
 /** Sends operations to a node, once, and says honestly what came of it. Thread-safe. */
 class StoreClient implements AutoCloseable {
 
-    /** What the server may take, and the client a little longer. */
-    private static final Duration TIMEOUT = Duration.ofSeconds(4);
+    /** What the server may usually take. */
+    static final Duration TIMEOUT = Duration.ofSeconds(4);
 
-    private static final Duration PATIENCE = Duration.ofSeconds(6);
+    /** The client waits so much longer than the server may take. */
+    private static final Duration MARGIN = Duration.ofSeconds(2);
+
     private static final Pattern ENTRY = Pattern.compile("\\{\"key\":\"([^\"]*)\",\"value\":\"([^\"]*)\"}");
     private static final Pattern CODE = Pattern.compile("\"code\":\"([^\"]*)\"");
     private static final Pattern DAMAGE = Pattern.compile("\"code\":\"corruption\"|^-ERR .*corruption: ");
@@ -56,6 +58,12 @@ class StoreClient implements AutoCloseable {
         }
     }
 
+    /** The consistency of a read, and the time that the server may take for any call. */
+    record Terms(String consistency, Duration timeout) {
+
+        static final Terms USUAL = new Terms("linearizable", TIMEOUT);
+    }
+
     /** An answer as it came. Its revision is 0 if it names none. */
     record Response(int status, String body, long revision) {
 
@@ -73,7 +81,7 @@ class StoreClient implements AutoCloseable {
         String timeout = isLong ? "" : (target.contains("?") ? "&" : "?") + "timeout=" + TIMEOUT.toMillis() + "ms";
         HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(url + target + timeout))
                 .method(method, body == null ? BodyPublishers.noBody() : BodyPublishers.ofString(body))
-                .timeout(isLong ? Duration.ofSeconds(Program.PATIENCE_SECONDS) : PATIENCE);
+                .timeout(isLong ? Duration.ofSeconds(Program.PATIENCE_SECONDS) : TIMEOUT.plus(MARGIN));
         if (idempotencyKey != null) {
             request.header("Idempotency-Key", idempotencyKey);
         }
@@ -99,11 +107,10 @@ class StoreClient implements AutoCloseable {
      *
      * @param url of the node
      * @param idempotencyKey for a write that may be repeated, or null
-     * @param consistency of a read
      */
-    Answer send(String url, Operation operation, @Nullable String idempotencyKey, String consistency)
+    Answer send(String url, Operation operation, @Nullable String idempotencyKey, Terms terms)
             throws InterruptedException {
-        HttpRequest.Builder request = request(url, operation, consistency).timeout(PATIENCE);
+        HttpRequest.Builder request = request(url, operation, terms).timeout(terms.timeout.plus(MARGIN));
         if (idempotencyKey != null) {
             request.header("Idempotency-Key", idempotencyKey);
         }
@@ -116,8 +123,8 @@ class StoreClient implements AutoCloseable {
         }
     }
 
-    private HttpRequest.Builder request(String url, Operation operation, String consistency) {
-        String timeout = "timeout=" + TIMEOUT.toMillis() + "ms";
+    private HttpRequest.Builder request(String url, Operation operation, Terms terms) {
+        String timeout = "timeout=" + terms.timeout.toMillis() + "ms";
         String key = "key=" + URLEncoder.encode(operation.keys().getFirst(), UTF_8) + "&" + timeout;
         String value = operation.value() == null ? "" : Payload.of(operation.value());
         HttpRequest.Builder builder = HttpRequest.newBuilder();
@@ -140,7 +147,7 @@ class StoreClient implements AutoCloseable {
                         .POST(BodyPublishers.noBody());
             case EXPIRE -> throw new IllegalArgumentException("the store ends keys by itself");
             case DELETE -> builder.uri(URI.create(url + "/delete?" + key)).DELETE();
-            case GET -> builder.uri(URI.create(url + "/v1/key?" + key + "&consistency=" + consistency));
+            case GET -> builder.uri(URI.create(url + "/v1/key?" + key + "&consistency=" + terms.consistency));
             case BATCH -> {
                 boolean first = value.length() % 2 == 0; // A repetition must use the same route.
                 String format = first ? "\"%s\":\"%s\"" : "{\"put\":{\"key\":\"%s\",\"value\":\"%s\"}}";
@@ -154,7 +161,7 @@ class StoreClient implements AutoCloseable {
                 builder.uri(URI.create(url + "/range?start="
                         + URLEncoder.encode(operation.keys().getFirst(), UTF_8) + "&end="
                         + URLEncoder.encode(operation.keys().getLast(), UTF_8) + "&" + timeout + "&consistency="
-                        + consistency));
+                        + terms.consistency));
         };
     }
 

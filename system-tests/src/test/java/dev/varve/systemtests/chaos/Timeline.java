@@ -33,9 +33,12 @@ final class Timeline {
     private final List<Bar> leaders = new ArrayList<>();
     private final List<Bar> gaps = new ArrayList<>();
     private final Map<Outcome.Kind, Long> outcomes = new TreeMap<>();
+
+    /** For each place of the keys, the start of its latest write that was acknowledged. */
+    private final Map<Integer, Long> writtenNanos = new TreeMap<>();
+
     private final Path log;
     private long acknowledgedLastNanos;
-    private long writes;
     private long repetitions;
     private long repetitionsAnswered;
 
@@ -81,7 +84,7 @@ final class Timeline {
         this.log = log;
     }
 
-    synchronized void ended(Call call) {
+    synchronized void ended(Call call, int place) {
         Outcome.Kind outcome = call.outcome().kind();
         outcomes.merge(outcome, 1L, Long::sum);
         Second second = seconds.computeIfAbsent(TimeUnit.NANOSECONDS.toSeconds(call.endNanos()), any -> new Second());
@@ -92,7 +95,7 @@ final class Timeline {
         }
         second.add(call.endNanos() - call.beginNanos());
         if (!call.operation().kind().reads() && outcome == Outcome.Kind.DONE) {
-            writes++;
+            writtenNanos.merge(place, call.beginNanos(), Math::max);
             if (call.endNanos() - acknowledgedLastNanos > GAP_NANOS_MIN && acknowledgedLastNanos > 0) {
                 gaps.add(new Bar("no write", "", acknowledgedLastNanos, call.endNanos()));
             }
@@ -133,8 +136,9 @@ final class Timeline {
         leaders.add(new Bar(node, label, nanos, nanos));
     }
 
-    synchronized long writes() {
-        return writes;
+    /** Returns how many places have acknowledged a write that began after a moment. */
+    synchronized long placesWrittenSince(long nanos) {
+        return writtenNanos.values().stream().filter(begin -> begin > nanos).count();
     }
 
     synchronized Map<Long, Second> seconds() {

@@ -10,6 +10,7 @@
  * holds what is drawn in the end.
  *
  * <p>{@link dev.varve.systemtests.chaos.ShardChaos} adds an operator of shards, and clients whose commands span them.
+ * {@link dev.varve.systemtests.chaos.JobAim} finds the moment for a fault in a job of that operator or the balancer.
  *
  * <p>Threads: a virtual thread for each client, one for the nemesis and one more for a second fault, one for the judge.
  */

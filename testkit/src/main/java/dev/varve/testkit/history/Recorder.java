@@ -11,6 +11,9 @@ import java.util.concurrent.atomic.AtomicLong;
  */
 public final class Recorder {
 
+    /** With shards most calls are reversals, since each shard counts its own revisions. */
+    private static final int REVERSALS_MAX = 100;
+
     private final Ticker ticker;
     private final long originNanos;
     private final AtomicLong highestEnded = new AtomicLong();
@@ -44,7 +47,8 @@ public final class Recorder {
         public Call end(Outcome outcome, long revision) {
             Call call = new Call(client, operation, outcome, beginNanos, nanos(), revision);
             if (revision > 0) {
-                if (operation.kind().reads() ? revision < floor : revision <= floor) {
+                boolean isLow = operation.kind().reads() ? revision < floor : revision <= floor;
+                if (isLow && reversals.size() < REVERSALS_MAX) {
                     reversals.add(call + ", although revision " + floor + " had been seen before it began");
                 }
                 highestEnded.accumulateAndGet(revision, Math::max);
@@ -63,7 +67,7 @@ public final class Recorder {
         return ticker.nanos() - originNanos;
     }
 
-    /** Returns the calls whose revision was too low for their time. */
+    /** Returns the first calls whose revision was too low for their time. */
     public Iterable<String> reversals() {
         return reversals;
     }
