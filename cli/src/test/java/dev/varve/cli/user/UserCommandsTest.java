@@ -42,6 +42,9 @@ class UserCommandsTest {
     /** So many changes meet one of somebody else. */
     private int conflicts;
 
+    /** Whether a shard lacks the changes. */
+    private boolean unconfirmed;
+
     @TempDir
     private Path directory;
 
@@ -74,6 +77,10 @@ class UserCommandsTest {
             answer(exchange, 200, "{\"name\":\"ann\",\"rights\":[{\"read\":\"\"},{\"monitor\":true}]}");
         } else if (path.equals("/v1/users")) {
             answer(exchange, 200, "{\"users\":[" + String.join(",", users.values()) + "]}");
+        } else if (unconfirmed && path.contains("/secrets")) {
+            answer(exchange, 202, "{\"id\":\"1\",\"secret\":\"vrv_1_new\",\"warning\":\"Shard 3 lacks it.\"}");
+        } else if (unconfirmed && exchange.getRequestMethod().equals("PUT")) {
+            answer(exchange, 504, "{\"code\":\"outcome-unknown\",\"detail\":\"Shard 3 lacks it.\"}");
         } else if (path.contains("/secrets")) {
             answer(
                     exchange,
@@ -141,6 +148,20 @@ class UserCommandsTest {
         assertThat(varve("user", "list")).isEqualTo("app              read \"\", write app/, monitor\n");
         assertThat(refused("user", "add", "app")).contains("exists already", "varve user grant");
         assertThat(varve("user", "secret", "app", "--expires", "90d")).isEqualTo("vrv_7q2m5tzc_90d\n");
+    }
+
+    @Test
+    void aChangeThatAShardLacksFailsButPrintsItsSecret() {
+        varve("user", "add", "app", "--write=app/");
+        unconfirmed = true;
+
+        assertThat(shell.run("user", "secret", "app", "--url", url())).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.out()).isEqualTo("vrv_1_new\n");
+        assertThat(shell.err()).contains("Keep the printed secret. Shard 3 lacks it.");
+        assertThat(refused("user", "add", "ann")).contains("Shard 3 lacks it", "varve user secret ann");
+        assertThat(refused("user", "revoke", "app", "--admin"))
+                .as("a right that an earlier command may have taken")
+                .contains("Shard 3 lacks it");
     }
 
     @Test

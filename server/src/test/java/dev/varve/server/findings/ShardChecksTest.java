@@ -179,6 +179,14 @@ class ShardChecksTest {
     }
 
     @Test
+    void shardsThatLackAChangeOfUsersAreNamed() {
+        List<Finding> found = ShardChecks.users(List.of(2, 4));
+        assertThat(found).map(Finding::id).containsExactly("shard-users");
+        assertThat(found.getFirst().message()).contains("Shards 2 and 4 have not confirmed");
+        assertThat(ShardChecks.users(List.of())).isEmpty();
+    }
+
+    @Test
     void aPreparedRowIsFoundAfterTenSeconds() {
         Waiting old = new Waiting(1, Duration.ofMillis(10_001));
         List<Finding> found =
