@@ -16,6 +16,7 @@ import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Ticker;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /** Carries the messages of locks and outcomes between the {@link ShardLeader}s of all nodes. Thread-safe. */
@@ -26,6 +27,9 @@ final class LeaderCalls implements ShardCalls {
 
     /** A lock gets a further millisecond for so many keys, which its leader may have to read from disk. */
     private static final int KEYS_PER_MILLI = 5;
+
+    /** How long a prepare waits for an answer of the root about the level. */
+    private static final long LEVEL_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private static final long HAND_OVER_MILLIS = 1000;
     private static final ShardReply NO_LEADER = new ShardReply.Unavailable("no leader is known");
@@ -114,11 +118,22 @@ final class LeaderCalls implements ShardCalls {
                         + " written. Try again when `varve doctor` no longer names it"));
     }
 
-    /** A reader learns from the confirmation which users it must have before it checks its rights. */
-    private static void pass(ShardReplica replica, ShardRequest request, Consumer<ShardReply> caller) {
+    /**
+     * A participant copies the level before it prepares. A reader learns from the confirmation which users it must have
+     * before it checks its rights.
+     */
+    private void pass(ShardReplica replica, ShardRequest request, Consumer<ShardReply> caller) {
         ShardLeader leader = replica.requests().shardLeader();
         if (leader == null) {
             caller.accept(NO_LEADER);
+        } else if (request instanceof ShardRequest.Prepare prepare && prepare.level() > replica.level()) {
+            replica.requireLevel(prepare.level(), ticker.nanos() + LEVEL_NANOS, failure -> {
+                if (failure == null) {
+                    leader.handle(request, caller);
+                } else {
+                    caller.accept(ShardReply.of(failure));
+                }
+            });
         } else if (request instanceof ShardRequest.Confirm) {
             leader.handle(
                     request,
@@ -140,7 +155,8 @@ final class LeaderCalls implements ShardCalls {
     }
 
     @Override
-    public void call(int shard, ShardRequest request, Consumer<ShardReply> reply) {
+    public void call(int shard, ShardRequest asked, Consumer<ShardReply> reply) {
+        ShardRequest request = asked instanceof ShardRequest.Prepare prepare ? withLevel(prepare) : asked;
         String leader = leaders.likely(shard);
         ShardReplica local = host.replica(shard);
         if (leader != null && !leader.equals(host.node())) {
@@ -151,6 +167,12 @@ final class LeaderCalls implements ShardCalls {
         } else {
             reply.accept(NO_LEADER);
         }
+    }
+
+    /** The home is on this node. If its replica has been closed, the attempt gets no decision. */
+    private ShardRequest withLevel(ShardRequest.Prepare prepare) {
+        ShardReplica home = host.replica(prepare.attempt().home());
+        return home == null ? prepare : prepare.at(home.level());
     }
 
     private void send(RaftTransport transport, String leader, ShardRequest request, Consumer<ShardReply> reply) {

@@ -10,9 +10,11 @@ import dev.varve.replication.group.CommandRouter;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.group.MovedCommand;
 import dev.varve.replication.members.AppliedQuestions;
+import dev.varve.replication.node.CommandLevel;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sharding.jobs.ShardAdmin;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Ticker;
 import java.util.List;
@@ -45,6 +47,12 @@ public final class ShardRouter {
     private final ReadPlaces readPlaces = new ReadPlaces();
     private final HomeOrder order = new HomeOrder(this::shardWith);
     private final RootDrain<Write> drain;
+
+    /** A cluster with shards has at least the level that enabling needs, also if this node's root lags. */
+    private final CommandLevel level = new CommandLevel(
+            (wanted, deadlineNanos, callback) -> root().replica.requireLevel(wanted, deadlineNanos, callback),
+            () -> Math.max(ShardAdmin.LEVEL, root().replica.level()));
+
     private final Map<Integer, Lane> lanes = new ConcurrentHashMap<>();
 
     /** The highest revision that this node has answered. */
@@ -54,7 +62,12 @@ public final class ShardRouter {
     private volatile @Nullable Root root;
 
     /** The parts of the root's latest replica that stay in use after its end. */
-    private record Root(GroupRequests requests, int writeBytesMax) {}
+    private record Root(ShardReplica replica, int writeBytesMax) {
+
+        GroupRequests requests() {
+            return replica.requests();
+        }
+    }
 
     /** The caller of one shard. It ends with the port of its transport. */
     private record Lane(RaftTransport transport, CommandRouter router, AppliedQuestions applied) {}
@@ -67,7 +80,9 @@ public final class ShardRouter {
         this.leaders = new ShardLeaders(host, this::nodes, ticker, this::leaderChanged);
         this.calls = new LeaderCalls(shards, host, leaders, readPlaces, ticker, waitingThreads, readThreads);
         this.drain = new RootDrain<>(
-                () -> root().requests.router().hasUnanswered(), task -> calls.later(task, DRAIN_MILLIS), order::submit);
+                () -> root().requests().router().hasUnanswered(),
+                task -> calls.later(task, DRAIN_MILLIS),
+                order::submit);
         host.findLeadersBy(this::knowsLeader, shard -> leader(shard) != null);
         host.listen(new ShardHost.Listener() {
             @Override
@@ -87,8 +102,7 @@ public final class ShardRouter {
 
     private void rootStarted(ShardReplica replica) {
         replica.requests().router().handOverTo(new Successor(Descriptor.ROOT));
-        root = new Root(
-                replica.requests(), ValueLimits.of(replica.store().options()).writeBytesMax());
+        root = new Root(replica, ValueLimits.of(replica.store().options()).writeBytesMax());
         lanes.forEach((shard, lane) -> {
             if (!lane.transport.equals(host.transport(shard)) && lanes.remove(shard, lane)) { // A node was rebuilt.
                 leaders.clear();
@@ -115,10 +129,16 @@ public final class ShardRouter {
 
     /**
      * Submits a command of a sharded cluster; see {@link dev.varve.replication.node.Replica#submit}. Across a split,
-     * the commands of one thread keep their order if they name one and the same key.
+     * the commands of one thread keep their order if they name one and the same key. A command that needs a higher
+     * level first raises that of the root.
      */
     public void submit(Command command, long deadlineNanos, Consumer<Outcome> callback) {
-        drain.submit(new Write(command, deadlineNanos, callback));
+        Write write = new Write(command, deadlineNanos, callback);
+        if (level.isReached(command)) {
+            drain.submit(write);
+        } else {
+            level.await(command, deadlineNanos, callback, () -> drain.submit(write));
+        }
     }
 
     /** Returns the highest revision that a client has got from this node. */
@@ -237,7 +257,7 @@ public final class ShardRouter {
         Root latest = root();
         RaftTransport transport = host.transport(shard);
         CommandRouter router =
-                latest.requests.routerOfShard(new ShardRoute(shard, host, latest.writeBytesMax, leaders, floor::get));
+                latest.requests().routerOfShard(new ShardRoute(shard, host, latest.writeBytesMax, leaders, floor::get));
         router.handOverTo(new Successor(shard));
         return new Lane(transport, router, new AppliedQuestions(transport, () -> others(shard), ticker));
     }
@@ -278,7 +298,7 @@ public final class ShardRouter {
                     lane.router.giveUpForwardedTo(before);
                 }
             };
-            calls.later(giveUp, root().requests.answerMillis());
+            calls.later(giveUp, root().requests().answerMillis());
         }
         lane.router.leaderChanged();
     }

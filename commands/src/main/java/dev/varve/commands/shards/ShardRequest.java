@@ -2,6 +2,7 @@ package dev.varve.commands.shards;
 
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -71,8 +72,22 @@ public sealed interface ShardRequest {
      */
     record Unlock(AttemptId attempt, @Nullable LockId lock) implements ShardRequest {}
 
-    /** Writes a {@link PreparedRow} if the lock is valid. The reply {@code Done} has the revision of the row. */
-    record Prepare(AttemptId attempt, LockId lock, Slice slice) implements ShardRequest {}
+    /**
+     * Writes a {@link PreparedRow} if the lock is valid. The reply {@code Done} has the revision of the row.
+     *
+     * @param level the level that the shard needs for the slice; 0 if every shard has it
+     */
+    record Prepare(AttemptId attempt, LockId lock, Slice slice, int level) implements ShardRequest {
+
+        public Prepare(AttemptId attempt, LockId lock, Slice slice) {
+            this(attempt, lock, slice, 0);
+        }
+
+        /** Returns the message that a home of some level sends. The slice may have any format of that level. */
+        public Prepare at(int homeLevel) {
+            return homeLevel < ClusterLevel.VERSION_0_5 ? this : new Prepare(attempt, lock, slice, homeLevel);
+        }
+    }
 
     /**
      * Delivers the outcome of an attempt. The reply {@code Done} to a commit confirms that the slice is written.

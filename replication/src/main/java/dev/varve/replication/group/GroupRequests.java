@@ -282,7 +282,8 @@ public final class GroupRequests {
         decisions.decide(command, deadlineNanos, callback);
     }
 
-    private void exceed(long floor) {
+    /** Lets every later write of a shard exceed a revision. */
+    public void exceed(long floor) {
         ShardLeader shard = shardLeader;
         if (shard != null && floor > 0) {
             shard.exceed(floor);
@@ -346,6 +347,11 @@ public final class GroupRequests {
     /** See {@link WriteSequencer#onRangeDelete}. */
     public void onRangeDelete(BiConsumer<Sender, List<KeyRange>> listener) {
         sequencer.onRangeDelete(listener);
+    }
+
+    /** Lets each command of a client pass a gate before this node decides it. */
+    public void holdBackBy(LeaderSequencer.Gate levels) {
+        decisions.holdBackBy(levels);
     }
 
     /** See {@link WriteSequencer#raiseLevelBy}. */

@@ -36,6 +36,19 @@ public final class LeaderSequencer {
 
     private volatile boolean begun;
 
+    /** Null except in a shard. The sender of a command has raised only the level of the root. */
+    private volatile @Nullable Gate gate;
+
+    /** Holds back the commands that need a higher level, and keeps the order of each key. */
+    public interface Gate {
+
+        /** Returns whether a command can be submitted at once. */
+        boolean isReached(Command command);
+
+        /** Runs {@code submit} when the command may be decided, or passes its failure to the callback. */
+        void await(Command command, long deadlineNanos, Consumer<Outcome> callback, Runnable submit);
+    }
+
     /**
      * Creates the sequencer, which starts suspended.
      *
@@ -112,17 +125,42 @@ public final class LeaderSequencer {
         return begun;
     }
 
+    /** Lets each command of a client pass a gate first. */
+    void holdBackBy(Gate levels) {
+        gate = levels;
+    }
+
     /**
      * Decides a command with the sequencer of this node. An answer without a write comes from the applied state, which
      * is out of date if another node leads by now. So it is given only after a ReadIndex round, and only if this node
      * still leads in the same term: such a round succeeds on any node.
      */
     public void decide(Command command, Consumer<Outcome> callback) {
-        decide(command, WriteSequencer.NO_DEADLINE, callback);
+        submit(command, WriteSequencer.NO_DEADLINE, callback);
     }
 
-    /** Decides a command that may wait only until a deadline. */
+    /** Decides a command of a client, which may wait only until a deadline. */
     public void decide(Command command, long deadlineNanos, Consumer<Outcome> callback) {
+        Gate levels = gate;
+        if (levels == null || levels.isReached(command)) {
+            submit(command, deadlineNanos, callback);
+        } else {
+            levels.await(command, deadlineNanos, callback, () -> submitUnlessLate(command, deadlineNanos, callback));
+        }
+    }
+
+    /** The client of a late command may have sent it again. */
+    private void submitUnlessLate(Command command, long deadlineNanos, Consumer<Outcome> callback) {
+        if (deadlineNanos != WriteSequencer.NO_DEADLINE && ticker.nanos() - command.deadlineNanos(deadlineNanos) > 0) {
+            callback.accept(new Outcome.Failed(new StoreException(
+                    StoreException.Kind.OVERLOADED,
+                    "the write has waited for the level of its shard until its deadline; nothing was written")));
+        } else {
+            submit(command, deadlineNanos, callback);
+        }
+    }
+
+    private void submit(Command command, long deadlineNanos, Consumer<Outcome> callback) {
         long term = leadingTerm.getAsLong();
         sequencer.submit(command, Durability.MAJORITY, deadlineNanos, outcome -> {
             if (outcome instanceof Outcome.Failed

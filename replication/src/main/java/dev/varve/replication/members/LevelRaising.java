@@ -63,12 +63,23 @@ public final class LevelRaising {
         this.level = level;
         this.highest = highest;
         this.row = row;
-        this.requests = new LevelRequests(transport, level, highest, leader, this::raise);
+        this.requests = new LevelRequests(
+                transport,
+                level,
+                highest,
+                leader,
+                this::raise,
+                (ofShard, _, callback) -> writeAdopted(ofShard, callback));
     }
 
     /** See {@link LevelRequests#require}. */
     public void require(int wanted, long timeoutMillis, Consumer<@Nullable StoreException> callback) {
         requests.require(wanted, timeoutMillis, callback);
+    }
+
+    /** See {@link LevelRequests#adopt}. */
+    public void adopt(int ofShard) {
+        requests.adopt(ofShard);
     }
 
     /** Finds out whether the cluster has a level or could get it, and changes nothing. Any member may call this. */
@@ -115,8 +126,7 @@ public final class LevelRaising {
                 transport.scheduleOnWorker(() -> require(wanted, timeoutMillis - PAUSE_MILLIS, callback), PAUSE_MILLIS);
                 return;
             }
-            callback.accept(new StoreException(
-                    Kind.OVERLOADED, "a node is joining, or the level is being raised already; nothing was written"));
+            callback.accept(busy());
             return;
         }
         Consumer<@Nullable StoreException> done = failure -> {
@@ -130,6 +140,25 @@ public final class LevelRaising {
                 done.accept(refusal);
             }
         });
+    }
+
+    /** Asks no member. They all have agreed before the shard got the level, and the lost ones cannot answer. */
+    private void writeAdopted(int ofShard, Consumer<@Nullable StoreException> callback) {
+        if (ofShard <= level.getAsInt()) {
+            callback.accept(null);
+        } else if (!admission.pause()) {
+            callback.accept(busy());
+        } else {
+            row.write(Math.max(ofShard, level.getAsInt()), failure -> {
+                admission.resume();
+                callback.accept(failure);
+            });
+        }
+    }
+
+    private static StoreException busy() {
+        return new StoreException(
+                Kind.OVERLOADED, "a node is joining, or the level is being raised already; nothing was written");
     }
 
     /** The callback receives null if all members can read a level, or why they cannot. */

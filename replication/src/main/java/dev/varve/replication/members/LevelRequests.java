@@ -6,6 +6,7 @@ import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.transport.CallCallback;
+import dev.varve.replication.transport.CallFuture;
 import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
@@ -27,6 +28,7 @@ public final class LevelRequests {
     private final int highest;
     private final Supplier<@Nullable String> leader;
     private final Raise raise;
+    private final Raise adopt;
 
     /** Raises the level on the leader. The callback receives null once the row is committed, or why it is not. */
     @FunctionalInterface
@@ -38,14 +40,21 @@ public final class LevelRequests {
      * @param level the level of the group, as far as this node has applied its log
      * @param highest the highest level that this node can read and allows
      * @param leader returns the name of the leader, or null if it is unknown
+     * @param adopt like {@code raise}, for a level that a shard has already
      */
     public LevelRequests(
-            RaftTransport transport, IntSupplier level, int highest, Supplier<@Nullable String> leader, Raise raise) {
+            RaftTransport transport,
+            IntSupplier level,
+            int highest,
+            Supplier<@Nullable String> leader,
+            Raise raise,
+            Raise adopt) {
         this.transport = transport;
         this.level = level;
         this.highest = highest;
         this.leader = leader;
         this.raise = raise;
+        this.adopt = adopt;
         transport.handle(MessageIds.LEVEL, this::asked);
     }
 
@@ -87,15 +96,30 @@ public final class LevelRequests {
         }
     }
 
+    /** Tells the leader that a shard has a level. Nothing reports the outcome, so the caller repeats this. */
+    public void adopt(int ofShard) {
+        String leads = leader.get();
+        if (transport.identity().node().equals(leads)) {
+            adopt.to(ofShard, 0, _ -> {});
+        } else if (leads != null) {
+            byte[] body = new BodyWriter(5).i32(ofShard).u8(1).bytes();
+            transport.call(leads, MessageIds.LEVEL, body, ASK_MILLIS, new CallFuture());
+        }
+    }
+
     private void asked(String from, byte[] body, CallHandler.Reply reply) {
-        int wanted = new BodyReader(body).i32();
+        BodyReader in = new BodyReader(body);
+        int wanted = in.i32();
+        boolean ofShard = in.u8Or(0) == 1 && wanted <= ClusterLevel.HIGHEST;
         Consumer<@Nullable StoreException> callback = failure -> reply.answer(
                 CommandCodec.encode(failure == null ? new Outcome.Committed(0) : new Outcome.Failed(failure)));
-        if (Objects.equals(leader.get(), transport.identity().node())) {
-            require(wanted, ASK_MILLIS, callback);
-        } else {
+        if (!Objects.equals(leader.get(), transport.identity().node())) {
             callback.accept(
                     new StoreException(Kind.NO_LEADER, "the node does not lead its cluster; nothing was written"));
+        } else if (ofShard) {
+            adopt.to(wanted, 0, callback);
+        } else {
+            require(wanted, ASK_MILLIS, callback);
         }
     }
 }

@@ -60,7 +60,7 @@ public final class ShardCodec {
     public static byte[] encode(ShardRequest request) {
         BodyWriter out = new BodyWriter(
                 request instanceof ShardRequest.Prepare prepare
-                        ? PREPARE_BYTES + prepare.slice().frames().length
+                        ? PREPARE_BYTES + prepare.slice().frames().length + (prepare.level() == 0 ? 0 : Integer.BYTES)
                         : SMALL_BYTES);
         switch (request) {
             case ShardRequest.Lock lock -> {
@@ -97,6 +97,9 @@ public final class ShardCodec {
             case ShardRequest.Prepare prepare -> {
                 lock(attempt(out.u8(PREPARE), prepare.attempt()), prepare.lock());
                 flag(out, prepare.slice().shrinks()).longBytes(prepare.slice().frames());
+                if (prepare.level() != 0) {
+                    out.i32(prepare.level());
+                }
             }
             case ShardRequest.Finish finish ->
                 attempt(out.u8(FINISH), finish.attempt()).i64(finish.revision());
@@ -126,7 +129,7 @@ public final class ShardCodec {
             case RENEW -> new ShardRequest.Renew(attempt(in), in.i32());
             case CONFIRM -> new ShardRequest.Confirm(attempt(in), lock(in));
             case UNLOCK -> new ShardRequest.Unlock(attempt(in), flag(in) ? lock(in) : null);
-            case PREPARE -> new ShardRequest.Prepare(attempt(in), lock(in), slice(in));
+            case PREPARE -> new ShardRequest.Prepare(attempt(in), lock(in), slice(in), in.i32Or(0));
             case FINISH -> new ShardRequest.Finish(attempt(in), CommandCodec.revision(in));
             case ASK -> new ShardRequest.Ask(attempt(in));
             case RAISE -> new ShardRequest.Raise(CommandCodec.revision(in));

@@ -199,6 +199,11 @@ final class ClusterMembers {
         levels.require(level, left(deadlineNanos).getAsLong(), callback);
     }
 
+    /** See {@link LevelRaising#adopt}. */
+    void adoptLevel(int ofShard) {
+        levels.adopt(ofShard);
+    }
+
     /** See {@link LevelRaising#check}. */
     void checkLevel(int level, Consumer<@Nullable StoreException> callback) {
         levels.check(level, callback);

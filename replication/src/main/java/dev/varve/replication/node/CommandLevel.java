@@ -3,6 +3,7 @@ package dev.varve.replication.node;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
+import dev.varve.replication.group.LeaderSequencer;
 import dev.varve.storage.StoreException;
 import java.util.ArrayDeque;
 import java.util.Arrays;
@@ -14,16 +15,16 @@ import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Raises the level of the cluster for the first command that needs it. Until then, later commands on the same keys wait
- * behind that command, so that all take effect in order. Thread-safe.
+ * Raises the level of the cluster, or of a shard, for the first command that needs it. Until then, later commands on
+ * the same keys wait behind that command, so that all take effect in order. Thread-safe.
  */
-final class CommandLevel {
+public final class CommandLevel implements LeaderSequencer.Gate {
 
     private record Waiting(Command command, long deadlineNanos, Consumer<Outcome> callback, Runnable submit) {}
 
     /** Raises the level; see {@link Replica#requireLevel}. */
     @FunctionalInterface
-    interface Raising {
+    public interface Raising {
         void require(int level, long deadlineNanos, Consumer<@Nullable StoreException> callback);
     }
 
@@ -46,18 +47,19 @@ final class CommandLevel {
     private volatile boolean rising;
 
     /** @param level the level of the cluster, as far as this node knows */
-    CommandLevel(Raising raising, IntSupplier level) {
+    public CommandLevel(Raising raising, IntSupplier level) {
         this.raising = raising;
         this.level = level;
     }
 
-    /** Returns whether a command can be submitted at once. */
-    boolean isReached(Command command) {
+    @Override
+    public boolean isReached(Command command) {
         return !rising && command.level() <= level.getAsInt();
     }
 
     /** Submits a command once the cluster has the level. Fails it if some node cannot read the level. */
-    void await(Command command, long deadlineNanos, Consumer<Outcome> callback, Runnable submit) {
+    @Override
+    public void await(Command command, long deadlineNanos, Consumer<Outcome> callback, Runnable submit) {
         Waiting added = new Waiting(command, deadlineNanos, callback, submit);
         boolean first;
         boolean waits;
@@ -104,7 +106,7 @@ final class CommandLevel {
 
     /** Submits the waiting commands, up to one that needs a still higher level. */
     private void raised(int wanted, @Nullable StoreException failure) {
-        for (Waiting next = first(); next != null; next = first()) {
+        for (Waiting next = first(); next != null; next = after(next)) {
             int needs = next.command.level();
             if (needs <= level.getAsInt() || (failure == null && needs <= wanted)) {
                 next.submit.run();
@@ -114,11 +116,14 @@ final class CommandLevel {
                 raise(next);
                 return;
             }
-            synchronized (this) {
-                waiting.remove();
-                count(next.command, -1);
-            }
         }
+    }
+
+    /** Removes the first command, and returns the next one. A command that finds the queue empty raises by itself. */
+    private synchronized @Nullable Waiting after(Waiting first) {
+        waiting.remove();
+        count(first.command, -1);
+        return first();
     }
 
     private synchronized @Nullable Waiting first() {

@@ -1,11 +1,14 @@
 package dev.varve.replication.node;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.Command;
 import dev.varve.commands.Consistency;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.Sender;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.group.LeaderSequencer;
 import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.members.LevelRequests;
-import dev.varve.replication.members.MemberRegister;
 import dev.varve.replication.members.PeerStatusTable;
 import dev.varve.replication.members.ShardStatuses;
 import dev.varve.replication.members.ShardTime;
@@ -35,6 +38,9 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
 
     private static final Logger logger = LoggerFactory.getLogger(HostedReplica.class);
     private static final long LOOK_MILLIS = 500;
+
+    /** How long commands that need a higher level wait for an answer of the root. */
+    private static final long ROOT_MILLIS = 2000;
 
     private final RootView root;
     private final ShardPlaces places;
@@ -83,11 +89,13 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
         this.ticker = node.environment().ticker();
         this.users = users;
         this.time = new ShardTime(raft(), transport, root::micros, this::mayDecide);
+        // The root obeys --max-level. A shard copies any level that the root has.
         this.levels = new LevelRequests(
-                transport, this::level, node.options().profile().maxLevel(), this::leader, this::copyLevel);
+                transport, this::level, ClusterLevel.HIGHEST, this::leader, this::copyLevel, this::copyLevel);
         this.voters = new VoterChange(raft(), transport, peers().statuses(), store.nodeId());
         this.parent = parentOf(store.state());
         this.usersWriter = users.answer(transport, requests(), () -> leadingTerm() != 0);
+        requests().holdBackBy(new CommandLevel((level, _, callback) -> copyForCommand(level, callback), this::level));
     }
 
     private static int parentOf(StateMachine state) {
@@ -156,6 +164,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
             recentStatus = peers().ownStatus();
             users.look();
             time.look();
+            returnLevel();
             if (leadingTerm() != 0 && !mayDecide()) {
                 peers().leaderTransfer().toUnhindered("this node " + lack(root, users));
             }
@@ -237,27 +246,82 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
         }
     }
 
+    private void copyForCommand(int level, Consumer<@Nullable StoreException> callback) {
+        if (requests().decides()) {
+            copyLevel(level, ROOT_MILLIS, failure -> callback.accept(failure == null ? null : ofCommand(failure)));
+        } else {
+            callback.accept(LeaderSequencer.notLeading());
+        }
+    }
+
+    /**
+     * Returns the failure of a command whose level was not copied. While this node leads, the router must not repeat
+     * the command, since a later one of the same key is taken.
+     */
+    private StoreException ofCommand(StoreException failure) {
+        if (!requests().decides()) {
+            return LeaderSequencer.notLeading();
+        }
+        return switch (failure.kind()) {
+            case NO_LEADER, OUTCOME_UNKNOWN, CLOSED ->
+                new StoreException(
+                        StoreException.Kind.OVERLOADED,
+                        "shard " + shard() + " could not copy the level from the root (" + failure.getMessage()
+                                + "), so the command was not run. Try again",
+                        failure);
+            default -> failure;
+        };
+    }
+
     /** Asks the root to raise the level, and copies its row. Called on the leader of the shard. */
     private void copyLevel(int level, long timeoutMillis, Consumer<@Nullable StoreException> callback) {
-        root.replica().requireLevel(level, ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(timeoutMillis), failure -> {
+        RootReplica source = root.replica();
+        long deadlineNanos = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
+        source.requireLevel(level, deadlineNanos, failure -> {
             if (failure != null) {
                 callback.accept(failure);
-                return;
-            }
-            synchronized (levels) {
-                proposedLevel = Math.max(proposedLevel, Math.max(level, level()));
-                MemberRegister.write(
-                        raft(),
-                        leadingTerm(),
-                        ClusterLevel.row(proposedLevel),
-                        "the level of shard " + shard() + " was not raised: ",
-                        callback);
+            } else if (source.level() >= level) {
+                writeLevel(level, source, callback);
+            } else {
+                source.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, late -> {
+                    if (late == null) {
+                        writeLevel(level, source, callback);
+                    } else {
+                        callback.accept(late);
+                    }
+                });
             }
         });
     }
 
     ShardUsers.Writer usersWriter() {
         return usersWriter;
+    }
+
+    /**
+     * Writes the row with a higher revision than the root's row, so that no restore has a shard above its root. The
+     * sequencer takes it for a change of users, and so repeats the runs that have begun at the lower level.
+     *
+     * @param source its log has the root's row, although it may not have applied that yet
+     */
+    private void writeLevel(int level, RootReplica source, Consumer<@Nullable StoreException> callback) {
+        requests().exceed(source.store().state().log().state().nextRevision() - 1);
+        synchronized (levels) {
+            int row = Math.max(proposedLevel, Math.max(level, level()));
+            proposedLevel = row;
+            Command write = Command.changeUsers(frames -> ClusterLevel.add(frames, row), Sender.SYSTEM);
+            Consumer<Outcome> ended = end -> callback.accept(end instanceof Outcome.Failed no ? no.failure() : null);
+            requests().decide(write, ended);
+        }
+    }
+
+    /** A recovered root may have lost its level. One that merely lags on this node gets an answer without a write. */
+    private void returnLevel() {
+        if (level() >= ClusterLevel.VERSION_0_5
+                && root.hasTime()
+                && level() > root.replica().level()) {
+            root.replica().members().adoptLevel(level());
+        }
     }
 
     @Override

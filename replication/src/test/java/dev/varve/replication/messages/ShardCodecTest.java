@@ -115,6 +115,19 @@ class ShardCodecTest {
     }
 
     @Test
+    void aPrepareNamesOnlyALevelThatNoReleasedVersionHas() {
+        byte[] atEight = ShardCodec.encode(new ShardRequest.Prepare(ATTEMPT, LOCK, Slice.EMPTY).at(8));
+        byte[] atNine = ShardCodec.encode(new ShardRequest.Prepare(ATTEMPT, LOCK, Slice.EMPTY).at(9));
+
+        assertThat(atEight).hasSize(42);
+        assertThat(HexFormat.of().formatHex(atNine)).isEqualTo(HexFormat.of().formatHex(atEight) + "09000000");
+        assertThat(((ShardRequest.Prepare) ShardCodec.decodeRequest(atEight)).level())
+                .isZero();
+        assertThat(((ShardRequest.Prepare) ShardCodec.decodeRequest(atNine)).level())
+                .isEqualTo(9);
+    }
+
+    @Test
     void damagedMessagesAreRefusedInOneWay() {
         REQUESTS.forEach(request -> damage(ShardCodec.encode(request), ShardCodec::decodeRequest));
         REPLIES.forEach(reply -> damage(ShardCodec.encode(reply), body -> ShardCodec.decodeReply(body, THREE_KEYS)));

@@ -88,6 +88,7 @@ final class SimulatedCluster implements AutoCloseable {
     final Map<String, Integer> maxLevels = new ConcurrentHashMap<>();
 
     volatile long retentionBytes = 64 << 20;
+    volatile EncodedOperation.Decoder decoder = EncodedOperation.Decoder.NONE;
 
     /** Runs before each call of a disk, with the name of its node. */
     volatile BiConsumer<String, IoCall> beforeCall = (_, _) -> {};
@@ -144,8 +145,7 @@ final class SimulatedCluster implements AutoCloseable {
     }
 
     private ClusterNode create(String name) {
-        NodeProfile profile = new NodeProfile(
-                maxLevels.getOrDefault(name, ClusterLevel.HIGHEST), List::of, EncodedOperation.Decoder.NONE);
+        NodeProfile profile = new NodeProfile(maxLevels.getOrDefault(name, ClusterLevel.HIGHEST), List::of, decoder);
         ClusterOptions options = new ClusterOptions(
                 name,
                 Objects.requireNonNull(addresses.get(name)),
