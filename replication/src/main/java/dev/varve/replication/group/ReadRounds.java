@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Lets many reads share a ReadIndex round. A read must not join a round that began before it. So reads that arrive
  * while {@value #ROUNDS_IN_FLIGHT} rounds are in flight all share the next one. A round fails if the leader changes or
- * does not answer in time. It is then repeated until the deadlines of its reads. A late success still counts, since on a
- * slow disk no round may end in time.
+ * does not answer in time. It is then repeated until the deadlines of its reads. A late success still counts, since on
+ * a slow disk no round may end in time.
  *
  * <p>Thread-safe.
  */
