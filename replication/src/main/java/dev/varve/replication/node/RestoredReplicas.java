@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 final class RestoredReplicas {
 
     private static final Logger logger = LoggerFactory.getLogger(RestoredReplicas.class);
-    private static final long ROUND_NANOS = TimeUnit.SECONDS.toNanos(2);
+    private static final long ROUND_NANOS = TimeUnit.MINUTES.toNanos(1);
     private static final long WAIT_MILLIS = 100;
     private static final long RETRY_MILLIS = 5000;
 

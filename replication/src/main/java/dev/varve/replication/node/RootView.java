@@ -15,7 +15,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class RootView implements RootUsers {
 
-    private static final long ROUND_NANOS = TimeUnit.SECONDS.toNanos(1);
+    /** A round includes a write, and its answer is lost if it comes after this deadline. Disks may be slow. */
+    private static final long ROUND_NANOS = TimeUnit.MINUTES.toNanos(1);
+
     private static final long RETRY_MILLIS = 100;
 
     private volatile RootReplica latest;
