@@ -4,8 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.alipay.sofa.jraft.Status;
+import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
+import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
 import dev.varve.testkit.CrashMode;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.time.Duration;
@@ -228,7 +231,21 @@ class RaftNodeTest {
                 leader.node().changes().dismiss(leader.name(), _ -> {});
                 Eventually.until("the second entry has arrived", () -> one.isReached() && other.isReached());
 
-                assertThat(refusal(leader, false)).isEqualTo("the voters are being changed");
+                // JRaft itself refuses the leader's own reads, but not those of a follower.
+                ReadIndexRequest request = ReadIndexRequest.newBuilder()
+                        .setGroupId(cluster.name())
+                        .setServerId(others.getFirst().memberId())
+                        .setPeerId(leader.memberId())
+                        .build();
+                CompletableFuture<Status> answer = new CompletableFuture<>();
+                cluster.raftNode(leader).handleReadIndexRequest(request, new RpcResponseClosureAdapter<>() {
+                    @Override
+                    public void run(Status status) {
+                        answer.complete(status);
+                    }
+                });
+
+                assertThat(answer.get().getErrorMsg()).isEqualTo("the voters are being changed");
             }
         }
     }
