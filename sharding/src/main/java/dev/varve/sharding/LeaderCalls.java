@@ -77,7 +77,9 @@ final class LeaderCalls implements ShardCalls {
     /** A transfer that begins and then fails resumes the sequencer, which reads its rows again. */
     private static void handOver(ShardReplica replica, long term, long delayMillis) {
         Runnable transfer = () -> {
-            if (term != 0 && term == replica.leadingTerm() && replica.transferLeadership(null) != null) {
+            if (term != 0
+                    && term == replica.leadingTerm()
+                    && replica.transferLeadership(null, "it cannot read the rows that a leader needs") != null) {
                 handOver(replica, term, HAND_OVER_MILLIS);
             }
         };

@@ -156,7 +156,7 @@ class ShardChecksTest {
         shard("a:behind", "b:missing", "c:fetching");
         job("refill", "fetch", null, "c", Duration.ZERO);
         assertThat(text())
-                .contains("b, c run without the data", "shards recover")
+                .contains("b, c run without the data", "Too few replicas remain", "shards recover")
                 .doesNotContain("Start");
     }
 

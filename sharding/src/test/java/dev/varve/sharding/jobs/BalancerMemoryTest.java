@@ -247,6 +247,7 @@ class BalancerMemoryTest {
     @Test
     void shardsFromALowerSizeLimitAreNotEmpty() {
         addSecondShard();
+        scene.roomBytes = 1L << 40; // So the default limit is in force.
         scene.ownBytes.putAll(Map.of(1, 4L << 20, 2, 1L << 20));
         assertThat(picture().emptyShards()).isEmpty();
         scene.ownBytes.put(2, 100L);
