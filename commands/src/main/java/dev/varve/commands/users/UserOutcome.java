@@ -22,7 +22,7 @@ public record UserOutcome(
         String message,
         @Nullable StoreException failure) {
 
-    /** Begins the failure of a saved change. Nodes send only the kind and the text of a failure, so it never changes. */
+    /** Begins the failure of a saved change. Nodes send only the kind and text of a failure, so it never changes. */
     private static final String SAVED = "the change is saved, but ";
 
     public static UserOutcome changed(long revision, @Nullable User user) {

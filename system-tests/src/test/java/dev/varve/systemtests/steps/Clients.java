@@ -34,8 +34,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads and writes through each node, and checks what it has seen. Each write sets its keys to a new value, and leaves a
- * <em>trace</em> beside each of them: a key that no other write has. Thread-safe.
+ * Reads and writes through each node, and checks what it has seen. Each write sets its keys to a new value, and leaves
+ * a <em>trace</em> beside each of them: a key that no other write has. Thread-safe.
  */
 final class Clients {
 

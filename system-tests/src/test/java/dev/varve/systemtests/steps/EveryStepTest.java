@@ -158,7 +158,7 @@ class EveryStepTest {
         return steps;
     }
 
-    /** Draws rows. The procedures and the kinds of disturbances take turns, and no step comes twice before the others. */
+    /** Draws rows. The procedures take turns, and no step comes twice before all have come. */
     private List<Row> draw(Map<Procedure, List<String>> steps) {
         Random random = new Random(seed);
         List<Procedure> procedures = new ArrayList<>(steps.keySet());

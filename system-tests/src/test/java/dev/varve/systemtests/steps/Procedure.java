@@ -160,7 +160,7 @@ enum Procedure {
     /** Asks for the procedure, once. That may fail, and the procedure may go on afterwards. */
     abstract void run(Trial trial);
 
-    /** Checks the result when the cluster is whole again. A job that was accepted must be done, unless it lost a node. */
+    /** Checks the result when the cluster is whole again. An accepted job must be done, unless a disk was lost. */
     void check(Trial trial) {
         Job job = trial.cluster.catalogue().job(trial.job);
         if (trial.job != 0 && this != CANCELLED_MOVE && trial.cluster.wiped().isEmpty()) {
