@@ -93,6 +93,9 @@ final class RaftNode extends NodeImpl {
 
     private static final Field VOTED_FOR = field(NodeImpl.class, "votedId");
 
+    /** A candidate enters its term some time before it saves it. */
+    private static final Field TERM = field(NodeImpl.class, "currTerm");
+
     /** Nor can the commit index be lowered. */
     private static final Field BALLOT_BOX = field(NodeImpl.class, "ballotBox");
 
@@ -414,7 +417,7 @@ final class RaftNode extends NodeImpl {
             request = excuseShorterLog(received);
             if (candidate != null
                     && getNodeState().isActive()
-                    && request.getTerm() > vote.term()
+                    && request.getTerm() > (long) read(TERM, this)
                     && lastLogId(request).compareTo(logManager().getLastLogId(false)) >= 0
                     && ((RaftMetaStorage) read(VOTE_STORAGE, this)).setTermAndVotedFor(request.getTerm(), candidate)) {
                 STEP_DOWN.invoke(

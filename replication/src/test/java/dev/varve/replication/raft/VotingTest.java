@@ -4,17 +4,25 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
+import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
+import com.google.protobuf.Message;
 import dev.varve.testkit.CallKind;
 import dev.varve.testkit.CrashMode;
 import dev.varve.testkit.FaultPlan;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -59,6 +67,55 @@ class VotingTest {
             assertThat(cluster.grantsVote(voter, "x:1", TERM, 0)).isFalse();
             assertThat(cluster.grantsVote(voter, "y:1", TERM, NEWER_LOG)).isTrue();
         }
+    }
+
+    /** A candidate waits for its log before it saves its term and its own vote. */
+    @Test
+    void aCandidateThatHasYetToSaveItsOwnVoteGivesNoOther() throws Exception {
+        try (Cluster cluster = new Cluster("twice", Cluster.CALM_MILLIS)) {
+            Cluster.Member voter = pair(cluster);
+            CountDownLatch syncing = new CountDownLatch(1);
+            CountDownLatch synced = new CountDownLatch(1);
+            voter.beforeSyncs(() -> {
+                if (Thread.currentThread().getName().contains("LogManager")) {
+                    syncing.countDown();
+                    Cluster.await(synced);
+                }
+            });
+            Future<Boolean> granted;
+            try {
+                var _ = Cluster.put(cluster.leader().node(), "k".getBytes(UTF_8), new byte[1]);
+                syncing.await();
+                cluster.crash(cluster.member("a"), SimulatedFileSystem::killed);
+                long term = voter.node().status().term();
+                TimeoutNowRequest stand = TimeoutNowRequest.newBuilder()
+                        .setGroupId(cluster.name())
+                        .setServerId("a:1")
+                        .setPeerId(voter.memberId())
+                        .setTerm(term)
+                        .build();
+                RpcRequestClosure unanswered = new RpcRequestClosure(null) {
+                    @Override
+                    public void sendResponse(Message answer) {}
+                };
+                var _ = untilItWaitsForTheLog(() -> cluster.raftNode(voter).handleTimeoutNowRequest(stand, unanswered));
+                granted = untilItWaitsForTheLog(() -> cluster.grantsVote(voter, "x:1", term + 1, NEWER_LOG));
+            } finally {
+                synced.countDown();
+            }
+
+            assertThat(granted.get()).isFalse();
+        }
+    }
+
+    private static <T> Future<T> untilItWaitsForTheLog(Callable<T> call) throws Exception {
+        FutureTask<T> task = new FutureTask<>(call);
+        Thread thread = Thread.ofPlatform().start(task);
+        Eventually.until(
+                "the call waits for the log",
+                () -> Stream.of(thread.getStackTrace())
+                        .anyMatch(frame -> frame.getClassName().endsWith("LastLogIdClosure")));
+        return task;
     }
 
     @Test
