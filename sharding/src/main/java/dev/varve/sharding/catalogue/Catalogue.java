@@ -266,6 +266,12 @@ public final class Catalogue implements ShardPlaces {
                 : row.voters.stream().map(MessageIds::node).toList();
     }
 
+    @Override
+    public boolean isPlanned(int shard) {
+        Job job = jobOf(shard);
+        return job != null && job.child() == shard && job.isPlanned();
+    }
+
     /** Returns how many replicas a node has when the running jobs have added theirs. */
     public int replicasOn(String node) {
         return (int) ids.stream().filter(shard -> nodes(shard).contains(node)).count();

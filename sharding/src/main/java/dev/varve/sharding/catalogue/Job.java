@@ -130,6 +130,11 @@ public record Job(
         return kind == Kind.SPLIT && (step == Step.FLUSH || step == Step.WRITE);
     }
 
+    /** Returns whether the write of this split has not been ordered yet. A cancellation returns to the same step. */
+    public boolean isPlanned() {
+        return step == Step.FLUSH && !isCancelling();
+    }
+
     /** Returns this split after its write. A wish to cancel it has come too late. */
     public Job linking() {
         return with(Step.LINK, 0, "");

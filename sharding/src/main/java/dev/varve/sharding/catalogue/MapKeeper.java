@@ -226,8 +226,7 @@ public final class MapKeeper implements ShardPlaces {
 
     @Override
     public boolean isPlanned(int shard) {
-        Job job = catalogue().jobOf(shard);
-        return job != null && job.child() == shard && job.step() == Job.Step.FLUSH;
+        return catalogue().isPlanned(shard);
     }
 
     @Override

@@ -229,8 +229,7 @@ final class RequestCheck {
                     "'varve shards list' shows what it waits for");
         }
         String why = "an operator asked for that";
-        boolean hasSentNoOrder = job.step() == Job.Step.FLUSH && !job.isCancelling();
-        return hasSentNoOrder ? job.cancelled(picture.nowMicros(), why) : job.cancelling(why);
+        return job.isPlanned() ? job.cancelled(picture.nowMicros(), why) : job.cancelling(why);
     }
 
     private void checkEnds(Catalogue.Listed shard, @Nullable String from, @Nullable String to) {

@@ -116,12 +116,8 @@ final class ShardJobs {
             this.job = job;
             Job before = last == null ? null : last.job;
             this.mayBeWritten = job != null
-                    && !isFirstFlush(job)
-                    && !(before != null && before.number() == job.number() && isFirstFlush(before));
-        }
-
-        private static boolean isFirstFlush(Job job) {
-            return job.step() == Job.Step.FLUSH && !job.isCancelling();
+                    && !job.isPlanned()
+                    && !(before != null && before.number() == job.number() && before.isPlanned());
         }
 
         boolean isFor(@Nullable Job now) {

@@ -74,6 +74,18 @@ class CatalogueTest {
                 .hasMessageContaining("a row of the catalogue is invalid");
     }
 
+    /** A change of users does not wait for a planned shard. */
+    @Test
+    void theChildOfASplitThatIsBeingCancelledMayExist() {
+        Job flushing = split(1).at(Job.Step.FLUSH);
+        assertThat(Catalogue.EMPTY.with(List.of(flushing)).isPlanned(2)).isTrue();
+        assertThat(Catalogue.EMPTY.with(List.of(flushing)).isPlanned(1)).isFalse();
+        assertThat(Catalogue.EMPTY.with(List.of(flushing.at(Job.Step.WRITE))).isPlanned(2))
+                .isFalse();
+        assertThat(Catalogue.EMPTY.with(List.of(flushing.cancelling("why"))).isPlanned(2))
+                .isFalse();
+    }
+
     @Test
     void theJobsThatEndedFirstAreForgottenButNoNumberIsUsedAgain() {
         Catalogue catalogue = Catalogue.EMPTY.with(List.of(split(1)));
