@@ -11,7 +11,7 @@ import java.util.function.LongSupplier;
  * add up to more than the heap. This class adds up what they hold now, and those that can grow large ask it first:
  *
  * <ul>
- *   <li>Large requests and answers wait while the sum is above five eighths of the heap.
+ *   <li>Large requests and answers wait while the sum is above half of the heap.
  *   <li>Scripts, transactions and locks that need much memory fail above three quarters. They hold keys and other
  *       memory, so they must not wait. The gap keeps a flood of requests from starving them.
  * </ul>
@@ -62,7 +62,7 @@ public final class HeapBudget {
 
     /** Returns whether work that can wait may take so much more. */
     public boolean hasRoom(long bytes) {
-        return usedBytes() + bytes <= heapBytes / 8 * 5;
+        return usedBytes() + bytes <= heapBytes / 2;
     }
 
     /**

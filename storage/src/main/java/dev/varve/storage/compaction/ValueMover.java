@@ -42,6 +42,9 @@ final class ValueMover {
     private static final long BATCH_BYTES = 8 << 20;
     private static final int READ_BYTES = 1 << 20;
 
+    /** Such a value ends its batch. It shares no read with another one, and G1 may give it twice its size. */
+    private static final int LARGE_BYTES = READ_BYTES / 2;
+
     /** Reading a gap of this size costs less than another read. */
     private static final int GAP_BYTES = 16 << 10;
 
@@ -130,8 +133,9 @@ final class ValueMover {
         }
         byte[] inline = entry.value();
         batchBytes += keyLength + (inline == null ? 0 : inline.length);
-        batchBytes += moves || outgrown ? entry.frameBytes(keyLength) : 0;
-        if (batch.size() >= BATCH_ENTRIES || batchBytes >= BATCH_BYTES) {
+        long frameBytes = moves || outgrown ? entry.frameBytes(keyLength) : 0;
+        batchBytes += frameBytes;
+        if (batch.size() >= BATCH_ENTRIES || batchBytes >= BATCH_BYTES || frameBytes >= LARGE_BYTES) {
             pass();
             if (!goesOn.getAsBoolean()) {
                 victims.clear();

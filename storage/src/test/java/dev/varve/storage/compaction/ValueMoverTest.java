@@ -61,6 +61,21 @@ class ValueMoverTest {
         segments.close();
     }
 
+    @Test
+    void largeValuesDoNotGatherInTheHeap() throws IOException {
+        SegmentSet segments = new SegmentSet();
+        ValueSegments values = new ValueSegments(
+                DiskFileSystem.instance(), directory, new StoreId(1, 2), () -> 1, 4 << 20, Codec.LZ4, segments);
+        AtomicInteger passed = new AtomicInteger();
+        ValueMover mover = new ValueMover(
+                segments, values.newRun(), Set.of(), () -> true, 0, (key, length, entry) -> passed.incrementAndGet());
+        byte[] key = {0};
+        mover.add(IndexKey.of(Frames.USER, key), 2, inline(key, new byte[1 << 20]));
+        assertThat(passed).hasValue(1);
+        mover.finish();
+        segments.close();
+    }
+
     /** Else a pass over cold segments would wait for the device once for each value. */
     @Test
     void segmentsThatAreMovedFromAreReadInLargerPieces() throws IOException {

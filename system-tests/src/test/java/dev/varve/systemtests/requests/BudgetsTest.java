@@ -38,8 +38,8 @@ class BudgetsTest {
     private record Load(String name, int connections, IntFunction<List<String>> command) {}
 
     private static final List<Load> VALUES = List.of(
-            new Load("large requests", 32, i -> List.of("SET", "az".charAt(i % 2) + "/value/" + i % 16, MEBIBYTE)),
-            new Load("large answers", 32, i -> List.of("GET", "az".charAt(i % 2) + "/value/" + i % 16)));
+            new Load("large requests", 32, i -> List.of("SET", "az".charAt(i % 2) + "/value/" + i % 128, MEBIBYTE)),
+            new Load("large answers", 32, i -> List.of("GET", "az".charAt(i % 2) + "/value/" + i % 128)));
 
     private static final List<Load> OTHERS = List.of(
             new Load("small requests", 64, i -> List.of("SET", "cache/" + i, MEBIBYTE.substring(0, 15_000))),
