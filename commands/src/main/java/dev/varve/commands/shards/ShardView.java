@@ -45,7 +45,6 @@ public final class ShardView {
         this.state = store.state();
         this.prepared = new PreparedKeys(state.environment().ticker()::nanos);
         this.heap = HeapBudget.of(store);
-        heap.count(prepared, prepared::sizeBytes);
         this.descriptorKey = Descriptor.key(state.shard());
         this.recentWrites = state.shard() == Descriptor.ROOT
                 ? null
@@ -99,6 +98,11 @@ public final class ShardView {
     /** Returns why this replica cannot read its rows, or null. It tries again when it applies entries. */
     public @Nullable StoreException trouble() {
         return trouble;
+    }
+
+    /** Counts the prepared keys in the node's memory. Called by a replica that is certain to call {@link #close}. */
+    public void begin() {
+        heap.count(prepared, prepared::sizeBytes);
     }
 
     /** Stops counting the prepared keys in the node's memory, since the replica has ended. */

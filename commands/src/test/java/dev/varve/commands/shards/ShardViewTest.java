@@ -75,6 +75,8 @@ class ShardViewTest {
     void preparedKeysCountInTheHeapUntilTheirFinishOrTheEndOfTheReplica() {
         HeapBudget heap = HeapBudget.of(store);
         prepare(1, List.of(new byte[1000]), List.of(M_TO_P));
+        assertThat(heap.usedBytes()).as("a start that fails leaves nothing").isZero();
+        view.begin();
         assertThat(heap.usedBytes()).isGreaterThan(1000);
         finish(1);
         assertThat(heap.usedBytes()).isZero();

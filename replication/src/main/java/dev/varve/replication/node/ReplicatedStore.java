@@ -194,6 +194,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     /** Lets the replica take its full part. Closes it if that fails. */
     final void begin() {
         try {
+            shardView.begin();
             listeners.started(this);
             events.begin();
             sender.start();
