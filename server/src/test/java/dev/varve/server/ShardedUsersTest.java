@@ -2,6 +2,7 @@ package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.users.Users;
 import dev.varve.protocol.NewSecret;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.server.RawClient.Answer;
@@ -116,7 +117,12 @@ class ShardedUsersTest {
         free.complete(null);
         ShardedCluster.until("the shard has the change", () -> !findings().contains("shard-users"));
         assertThat(call("b", "DELETE /v1/users/app", null, "").status()).isEqualTo(404);
+        Users ofLeader = cluster.server("a").served().users().known();
+        long revision = ofLeader.table().revision();
         assertThat(call("b", "DELETE /v1/quotas?prefix=q/", null, "").status()).isEqualTo(404);
+        assertThat(ofLeader.table().revision())
+                .as("a write could remove a quota that is set meanwhile")
+                .isEqualTo(revision);
         assertThat(call("c", "PUT /v1/key?key=a", secret, "").status()).isEqualTo(401);
         ok("a", "PUT /v1/key?key=a", NewSecret.parse(added.text()).secret(), "");
     }

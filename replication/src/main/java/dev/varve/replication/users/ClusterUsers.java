@@ -165,8 +165,13 @@ public final class ClusterUsers implements ServedUsers {
             UserChange change, UserOutcome outcome, long deadlineNanos, Consumer<UserOutcome> callback) {
         if (outcome.failure() != null || (outcome.refusal() != null && !mayBeRepetition(change, outcome))) {
             callback.accept(outcome);
-            return;
+        } else {
+            confirm(outcome, deadlineNanos, callback);
         }
+    }
+
+    @Override
+    public void confirm(UserOutcome outcome, long deadlineNanos, Consumer<UserOutcome> callback) {
         shards.await(
                 outcome.refusal() == null ? outcome.revision() : users.table().revision(),
                 Math.clamp(leftMillis(deadlineNanos) / 4 * 3, 1, SHARDS_MILLIS),

@@ -26,4 +26,12 @@ public interface ServedUsers {
      *     although it {@linkplain UserOutcome#isSaved is saved}. Must not block
      */
     void change(UserChange change, Sender sender, long deadlineNanos, Consumer<UserOutcome> callback);
+
+    /**
+     * Passes an outcome on once all shards have its change, or for a refusal the users of this node. Otherwise the
+     * callback gets a failure that names the shards. Changes no user, and never blocks.
+     */
+    default void confirm(UserOutcome outcome, long deadlineNanos, Consumer<UserOutcome> callback) {
+        callback.accept(outcome);
+    }
 }

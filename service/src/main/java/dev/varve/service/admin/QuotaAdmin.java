@@ -6,6 +6,8 @@ import dev.varve.commands.quotas.QuotaChange;
 import dev.varve.commands.quotas.QuotaMeters;
 import dev.varve.commands.quotas.Quotas;
 import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.UserDecision.Refusal;
+import dev.varve.commands.users.UserOutcome;
 import dev.varve.protocol.QuotaList;
 import dev.varve.protocol.ShownKey;
 import dev.varve.replication.node.ServedStore;
@@ -16,7 +18,6 @@ import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
 import dev.varve.service.quotas.QuotaKeeper;
 import dev.varve.service.quotas.QuotaUse;
-import dev.varve.sharding.Shards;
 import dev.varve.storage.io.Environment;
 import java.util.List;
 import java.util.Map;
@@ -168,28 +169,24 @@ public final class QuotaAdmin {
             if (late != null) {
                 callback.accept(ServiceException.of(late));
             } else if (trouble() == null && known().of(prefix) == null) {
-                refuseRemoval(caller, prefix, deadlineNanos, callback);
+                refuseRemoval(deadlineNanos, callback);
             } else {
                 change(caller, "quota-remove", "", QuotaChange.remove(prefix), deadlineNanos, callback);
             }
         });
     }
 
-    /** A shard may lack an earlier removal of the quota. So the removal, which deletes nothing, is made again. */
-    private void refuseRemoval(
-            Caller caller, byte[] prefix, long deadlineNanos, Consumer<@Nullable ServiceException> callback) {
-        ServiceException absent =
-                new ServiceException(ServiceException.Kind.QUOTA_NOT_FOUND, "the prefix has no quota");
-        if (!Shards.of(served).isSharded()) {
-            callback.accept(absent);
-            return;
-        }
-        UserAdmin.change(
-                served,
-                new UserChange.OfQuota(QuotaChange.remove(prefix)),
-                caller.sender(),
-                deadlineNanos,
-                outcome -> callback.accept(Objects.requireNonNullElse(UserAdmin.failure(outcome), absent)));
+    /** A shard may lack an earlier removal of the quota. */
+    private void refuseRemoval(long deadlineNanos, Consumer<@Nullable ServiceException> callback) {
+        UserOutcome absent = UserOutcome.refused(Refusal.CONDITION_FAILED, "the prefix has no quota");
+        served.users()
+                .confirm(
+                        absent,
+                        deadlineNanos,
+                        outcome -> callback.accept(
+                                outcome.failure() == null
+                                        ? new ServiceException(ServiceException.Kind.QUOTA_NOT_FOUND, absent.message())
+                                        : UserAdmin.failure(outcome)));
     }
 
     private void change(
