@@ -160,10 +160,10 @@ enum Procedure {
     /** Asks for the procedure, once. That may fail, and the procedure may go on afterwards. */
     abstract void run(Trial trial);
 
-    /** Checks the result when the cluster is whole again. An accepted job must be done, unless a disk was lost. */
+    /** Checks the result when the cluster is whole again. An accepted job must be done, or have had a reason. */
     void check(Trial trial) {
         Job job = trial.cluster.catalogue().job(trial.job);
-        if (trial.job != 0 && this != CANCELLED_MOVE && trial.cluster.wiped().isEmpty()) {
+        if (trial.job != 0 && this != CANCELLED_MOVE && !trial.mayCancelJobs) {
             assertThat(job).as("the job").isNotNull().extracting(Job::step).isEqualTo(Job.Step.DONE);
         }
     }

@@ -43,6 +43,9 @@ final class Trial implements AutoCloseable {
     /** The number of the job that the procedure has begun, or 0. */
     volatile long job;
 
+    /** Whether a node has lost its disk, or has been away for so long that jobs give up. */
+    boolean mayCancelJobs;
+
     private final Procedure procedure;
 
     Trial(Layout layout, Procedure procedure, Path directory, long seed) throws IOException {
@@ -84,6 +87,7 @@ final class Trial implements AutoCloseable {
             return End.NOT_RECOVERABLE;
         }
         restart();
+        mayCancelJobs = !cluster.wiped().isEmpty() || clients.nanos() > Duration.ofSeconds(50).toNanos();
         request.join();
         cluster.until("the cluster is whole", cluster::isWhole);
         clients.stop();
