@@ -14,7 +14,7 @@ public record NewSecret(String id, String secret) {
         return toJson(null);
     }
 
-    /** @param warning why the secret does not work in all shards yet, or null */
+    /** Adds a warning, unless it is null. That says why the secret does not work in all shards yet. */
     public String toJson(@Nullable String warning) {
         return JsonWriter.line(json -> {
             json.text("id", id);

@@ -110,7 +110,7 @@ final class Cluster implements AutoCloseable {
         return open().map(shards -> shards.map().catalogue())
                 .max(Comparator.comparingLong(Catalogue::nextJobNumber)
                         .thenComparingInt(each -> each.jobs().stream()
-                                .mapToInt(job -> job.step().ordinal())
+                                .mapToInt(job -> List.of(Job.Step.values()).indexOf(job.step()))
                                 .sum()))
                 .orElse(Catalogue.EMPTY);
     }
@@ -133,8 +133,10 @@ final class Cluster implements AutoCloseable {
     @Nullable
     String leader(int group) {
         return NODES.stream()
-                .filter(node -> replica(node, group) instanceof ShardReplica replica
-                        && replica.requests().decides())
+                .filter(node -> {
+                    ShardReplica replica = replica(node, group);
+                    return replica != null && replica.requests().decides();
+                })
                 .findFirst()
                 .orElse(null);
     }
@@ -142,7 +144,8 @@ final class Cluster implements AutoCloseable {
     /** Asks the leader of a group to hand over. Returns whether the node leads already. */
     boolean handOver(int group, String node) {
         String leader = leader(group);
-        if (leader != null && !leader.equals(node) && replica(leader, group) instanceof ShardReplica replica) {
+        ShardReplica replica = leader == null || leader.equals(node) ? null : replica(leader, group);
+        if (replica != null) {
             var _ = replica.transferLeadership(node);
         }
         return node.equals(leader);

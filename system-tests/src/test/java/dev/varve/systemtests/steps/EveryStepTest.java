@@ -164,6 +164,7 @@ class EveryStepTest {
         List<Procedure> procedures = new ArrayList<>(steps.keySet());
         Collections.shuffle(procedures, random);
         List<Row> rows = new ArrayList<>(KNOWN_ROWS.stream().map(Row::parse).toList());
+        List<Kind> kinds = List.of(Kind.values());
         Map<Procedure, List<String>> left = new HashMap<>();
         int count = Integer.getInteger("varve.steps.rows", 12);
         for (int turn = 0; rows.size() < count; turn++) {
@@ -172,7 +173,7 @@ class EveryStepTest {
             }
             Procedure procedure = procedures.get(turn % procedures.size());
             List<String> open = left.getOrDefault(procedure, List.of());
-            List<Disturbance> ways = Disturbance.of(Kind.values()[random.nextInt(Kind.values().length)], procedure);
+            List<Disturbance> ways = Disturbance.of(kinds.get(random.nextInt(kinds.size())), procedure);
             if (!open.isEmpty() && !ways.isEmpty()) {
                 String step = open.remove(random.nextInt(open.size()));
                 rows.add(new Row(procedure, step, ways.get(random.nextInt(ways.size()))));
@@ -182,9 +183,8 @@ class EveryStepTest {
     }
 
     private <T> T inTrial(Procedure procedure, Function<Trial, T> work) throws Exception {
-        Layout layout = layouts.poll() instanceof Layout free
-                ? free
-                : Layout.build(Files.createTempDirectory(directory, "nodes"));
+        Layout free = layouts.poll();
+        Layout layout = free != null ? free : Layout.build(Files.createTempDirectory(directory, "nodes"));
         try (Trial trial = new Trial(layout, procedure, Files.createTempDirectory(directory, "trial"), seed)) {
             return work.apply(trial);
         } finally {

@@ -34,6 +34,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -66,6 +67,7 @@ final class Machine {
     volatile String lastFailure = "";
 
     private final Path data;
+    private final AtomicInteger powerCuts = new AtomicInteger();
     private volatile SimulatedFileSystem disk;
     private volatile boolean slow;
 
@@ -139,7 +141,8 @@ final class Machine {
             return;
         }
         started = null;
-        disk = disk.afterPowerCut(random, CrashMode.values()[random.nextInt(CrashMode.values().length)]);
+        powerCuts.incrementAndGet();
+        disk = disk.afterPowerCut(random, List.of(CrashMode.values()).get(random.nextInt(CrashMode.values().length)));
         waiting.interrupt();
         closed = server.thenAcceptAsync(VarveServer::close, Thread.ofPlatform().daemon()::start)
                 .handle((_, failure) -> failure == null);
@@ -214,7 +217,8 @@ final class Machine {
 
     /** Returns the reports of the root and of the other replicas. */
     List<ReplicaReport> reports() {
-        return shards() instanceof Shards shards
+        Shards shards = shards();
+        return shards != null
                 ? Stream.concat(Stream.ofNullable(shards.host().report(0)), shards.host().reports().stream())
                         .toList()
                 : List.of();
@@ -242,12 +246,12 @@ final class Machine {
 
     /** Sends a request on a connection of its own. An answer after a power cut does not count. */
     Answer call(String line, String secret, String body) {
-        CompletableFuture<VarveServer> server = started;
-        Answer answer = server == null ? new Answer(0, "off") : exchange(line, secret, body);
+        int cuts = powerCuts.get();
+        Answer answer = isOn() ? exchange(line, secret, body) : new Answer(0, "off");
         if (answer.status() / 100 == 5 && !line.equals("GET /readyz")) {
             lastFailure = line + " " + body + " -> " + answer.body().strip();
         }
-        return server == null || server.equals(started) ? answer : new Answer(0, "off");
+        return cuts == powerCuts.get() ? answer : new Answer(0, "off");
     }
 
     Answer exchange(String line, String secret, String body) {

@@ -87,7 +87,8 @@ final class Trial implements AutoCloseable {
             return End.NOT_RECOVERABLE;
         }
         restart();
-        mayCancelJobs = !cluster.wiped().isEmpty() || clients.nanos() > Duration.ofSeconds(50).toNanos();
+        mayCancelJobs = !cluster.wiped().isEmpty()
+                || clients.nanos() > Duration.ofSeconds(50).toNanos();
         request.join();
         cluster.until("the cluster is whole", cluster::isWhole);
         clients.stop();
@@ -147,8 +148,8 @@ final class Trial implements AutoCloseable {
     private Set<String> surviving(Set<String> traces) {
         Set<String> found = new HashSet<>();
         for (Machine machine : cluster.running()) {
-            List<ShardReplica> replicas =
-                    machine.shards() instanceof Shards shards ? shards.host().replicas() : List.of();
+            Shards shards = machine.shards();
+            List<ShardReplica> replicas = shards != null ? shards.host().replicas() : List.of();
             traces.stream()
                     .filter(trace -> replicas.stream()
                             .anyMatch(replica -> replica.store().get(trace.getBytes(StandardCharsets.UTF_8)) != null))
