@@ -15,6 +15,7 @@ import com.alipay.sofa.jraft.option.NodeOptions;
 import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
+import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
@@ -302,7 +303,36 @@ final class RaftNode extends NodeImpl {
                             RaftError.EBUSY,
                             "the node's memory for entries is full");
         }
+        enterDurably(request.getTerm());
         return super.handleAppendEntriesRequest(request, done);
+    }
+
+    @Override
+    public @Nullable Message handleInstallSnapshot(InstallSnapshotRequest request, RpcRequestClosure done) {
+        enterDurably(request.getTerm());
+        return super.handleInstallSnapshot(request, done);
+    }
+
+    /**
+     * Saves and enters the term of a leader. JRaft saves it only if it is above the node's term. But a candidate enters
+     * its term, waits for its log without the lock, and saves the term afterwards. It has asked for no vote by then.
+     */
+    private void enterDurably(long term) {
+        if (term <= vote.term()) {
+            return;
+        }
+        writeLock.lock();
+        try {
+            if (getNodeState().isActive()
+                    && term >= (long) read(TERM, this)
+                    && ((RaftMetaStorage) read(VOTE_STORAGE, this)).setTermAndVotedFor(term, PeerId.emptyPeer())) {
+                STEP_DOWN.invoke(this, term, new Status(RaftError.ENEWLEADER, "A leader of a newer term is heard."));
+            }
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException("cannot enter term " + term, e);
+        } finally {
+            writeLock.unlock();
+        }
     }
 
     /**

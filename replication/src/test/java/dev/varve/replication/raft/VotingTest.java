@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
 import com.google.protobuf.Message;
@@ -69,43 +70,83 @@ class VotingTest {
         }
     }
 
-    /** A candidate waits for its log before it saves its term and its own vote. */
     @Test
     void aCandidateThatHasYetToSaveItsOwnVoteGivesNoOther() throws Exception {
         try (Cluster cluster = new Cluster("twice", Cluster.CALM_MILLIS)) {
             Cluster.Member voter = pair(cluster);
-            CountDownLatch syncing = new CountDownLatch(1);
             CountDownLatch synced = new CountDownLatch(1);
-            voter.beforeSyncs(() -> {
-                if (Thread.currentThread().getName().contains("LogManager")) {
-                    syncing.countDown();
-                    Cluster.await(synced);
-                }
-            });
             Future<Boolean> granted;
             try {
-                var _ = Cluster.put(cluster.leader().node(), "k".getBytes(UTF_8), new byte[1]);
-                syncing.await();
-                cluster.crash(cluster.member("a"), SimulatedFileSystem::killed);
-                long term = voter.node().status().term();
-                TimeoutNowRequest stand = TimeoutNowRequest.newBuilder()
-                        .setGroupId(cluster.name())
-                        .setServerId("a:1")
-                        .setPeerId(voter.memberId())
-                        .setTerm(term)
-                        .build();
-                RpcRequestClosure unanswered = new RpcRequestClosure(null) {
-                    @Override
-                    public void sendResponse(Message answer) {}
-                };
-                var _ = untilItWaitsForTheLog(() -> cluster.raftNode(voter).handleTimeoutNowRequest(stand, unanswered));
-                granted = untilItWaitsForTheLog(() -> cluster.grantsVote(voter, "x:1", term + 1, NEWER_LOG));
+                long term = standUnsaved(cluster, voter, synced);
+                granted = untilItWaitsForTheLog(() -> cluster.grantsVote(voter, "x:1", term, NEWER_LOG));
             } finally {
                 synced.countDown();
             }
 
             assertThat(granted.get()).isFalse();
         }
+    }
+
+    @Test
+    void aCandidateThatHasYetToSaveItsTermSavesItBeforeItFollows() throws Exception {
+        try (Cluster cluster = new Cluster("gap", Cluster.CALM_MILLIS)) {
+            Cluster.Member voter = pair(cluster);
+            CountDownLatch synced = new CountDownLatch(1);
+            try {
+                long term = standUnsaved(cluster, voter, synced);
+                assertThat(voter.node().status().term()).as("the saved term").isLessThan(term);
+
+                Message answer =
+                        cluster.raftNode(voter).handleAppendEntriesRequest(heartbeat(cluster, voter, term), null);
+
+                assertThat(answer)
+                        .isInstanceOfSatisfying(
+                                AppendEntriesResponse.class,
+                                response -> assertThat(response.getSuccess()).isTrue());
+                assertThat(voter.node().status().term()).as("the saved term").isEqualTo(term);
+            } finally {
+                synced.countDown();
+            }
+        }
+    }
+
+    /** Makes a voter a candidate that waits for its log until the latch opens. Returns its term, which is not saved. */
+    private static long standUnsaved(Cluster cluster, Cluster.Member voter, CountDownLatch synced) throws Exception {
+        CountDownLatch syncing = new CountDownLatch(1);
+        voter.beforeSyncs(() -> {
+            if (Thread.currentThread().getName().contains("LogManager")) {
+                syncing.countDown();
+                Cluster.await(synced);
+            }
+        });
+        var _ = Cluster.put(cluster.leader().node(), "k".getBytes(UTF_8), new byte[1]);
+        syncing.await();
+        cluster.crash(cluster.member("a"), SimulatedFileSystem::killed);
+        long term = voter.node().status().term();
+        TimeoutNowRequest stand = TimeoutNowRequest.newBuilder()
+                .setGroupId(cluster.name())
+                .setServerId("a:1")
+                .setPeerId(voter.memberId())
+                .setTerm(term)
+                .build();
+        RpcRequestClosure unanswered = new RpcRequestClosure(null) {
+            @Override
+            public void sendResponse(Message answer) {}
+        };
+        var _ = untilItWaitsForTheLog(() -> cluster.raftNode(voter).handleTimeoutNowRequest(stand, unanswered));
+        return term + 1;
+    }
+
+    private static AppendEntriesRequest heartbeat(Cluster cluster, Cluster.Member voter, long term) {
+        return AppendEntriesRequest.newBuilder()
+                .setGroupId(cluster.name())
+                .setServerId("x:1")
+                .setPeerId(voter.memberId())
+                .setTerm(term)
+                .setPrevLogIndex(0)
+                .setPrevLogTerm(0)
+                .setCommittedIndex(0)
+                .build();
     }
 
     private static <T> Future<T> untilItWaitsForTheLog(Callable<T> call) throws Exception {
@@ -135,15 +176,7 @@ class VotingTest {
         try (Cluster cluster = new Cluster("unfollowed", Cluster.CALM_MILLIS)) {
             Cluster.Member voter = alone(cluster);
             RaftNode raft = cluster.raftNode(voter);
-            AppendEntriesRequest heartbeat = AppendEntriesRequest.newBuilder()
-                    .setGroupId(cluster.name())
-                    .setServerId("x:1")
-                    .setPeerId(voter.memberId())
-                    .setTerm(TERM)
-                    .setPrevLogIndex(0)
-                    .setPrevLogTerm(0)
-                    .setCommittedIndex(0)
-                    .build();
+            AppendEntriesRequest heartbeat = heartbeat(cluster, voter, TERM);
             failSyncs(voter);
 
             assertThatThrownBy(() -> raft.handleAppendEntriesRequest(heartbeat, null))
