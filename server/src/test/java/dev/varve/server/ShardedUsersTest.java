@@ -2,11 +2,25 @@ package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.Sender;
+import dev.varve.commands.shards.AttemptId;
+import dev.varve.commands.shards.CheckedScan;
+import dev.varve.commands.shards.ShardCalls;
+import dev.varve.commands.shards.ShardReply;
+import dev.varve.commands.shards.ShardRequest;
+import dev.varve.commands.shards.Slice;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Users;
 import dev.varve.protocol.NewSecret;
+import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.transport.CallFuture;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.server.resp.RedisSocket;
+import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.jobs.ShardAdmin;
+import dev.varve.storage.KeyRange;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -125,6 +139,79 @@ class ShardedUsersTest {
                 .isEqualTo(revision);
         assertThat(call("c", "PUT /v1/key?key=a", secret, "").status()).isEqualTo(401);
         ok("a", "PUT /v1/key?key=a", NewSecret.parse(added.text()).secret(), "");
+    }
+
+    @Test
+    void aShardThatHasAChangeListsNoKeysForANodeThatLacksIt() throws IOException {
+        String script = "return redis.call('keys', '*')";
+        try (RedisSocket redis = cluster.redis("c")) {
+            ok("a", "PUT /v1/users/app", null, "{\"rights\":[{\"read\":\"\"},{\"write\":\"\"}]}");
+            assertThat(redis.call("AUTH", "app", secret)).startsWith("+OK");
+            assertThat(redis.call("MSET", "a", "1", "zebra", "1")).startsWith("+OK");
+            assertThat(redis.call("EVAL", script, "1", "a")).contains("zebra");
+            assertThat(redis.call("EVAL_RO", script, "1", "a")).contains("zebra");
+            stallRootOfC();
+            unconfirmed("a", "DELETE /v1/users/app?timeout=3s", "");
+
+            assertThat(redis.call("EVAL", script, "1", "a")).contains(LACKING);
+        }
+        // A script that only reads would repeat this scan until its deadline.
+        ShardCalls calls = cluster.shards("c").calls();
+        ShardRequest.Scan scan = new ShardRequest.Scan(Tenant.SYSTEM, KeyRange.atLeast(new byte[] {'m'}), false, 8);
+        CompletableFuture<ShardReply> page = new CompletableFuture<>();
+        calls.scan(
+                2, new CheckedScan(new AttemptId(AttemptId.READ, 1, 1), calls.usersRevision(), scan), page::complete);
+        assertThat(page.join())
+                .isInstanceOfSatisfying(
+                        ShardReply.Unavailable.class,
+                        refusal -> assertThat(refusal.reason()).contains("a change of users"));
+    }
+
+    @Test
+    void aChangeDoesNotWaitForAChildThatWillInheritIt() {
+        AttemptId attempt = new AttemptId(2, Long.MAX_VALUE, 1); // Its home never reaches that term.
+        ShardRequest lock = new ShardRequest.Lock(attempt, Tenant.SYSTEM, List.of(new byte[] {'~'}), List.of(), true);
+        ShardedCluster.until(
+                "a row is prepared",
+                () -> ask(lock) instanceof ShardReply.Locked locked
+                        && ask(new ShardRequest.Prepare(attempt, locked.lock(), Slice.EMPTY))
+                                instanceof ShardReply.Done);
+        long deadlineNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(2);
+        ShardAdmin admin = cluster.shards("a").admin();
+        Job split =
+                admin.splitAt(new byte[] {'t'}, Sender.SYSTEM, deadlineNanos).join();
+        ShardedCluster.until(
+                "the split waits",
+                () -> cluster.shards("a").map().catalogue().runningJobs().stream()
+                        .anyMatch(job -> job.step() == Job.Step.WRITE));
+
+        ok("a", "DELETE /v1/users/app", null, "");
+
+        long removed = cluster.server("a").served().users().known().table().revision();
+        assertThat(willInherit(removed, split.child())).isTrue();
+        ShardedCluster.until(
+                "the row is finished",
+                () -> ask(new ShardRequest.Finish(attempt, ShardRequest.Finish.ABORTED)) instanceof ShardReply.Done);
+        assertThat(admin.await(split.number(), deadlineNanos).join().step()).isEqualTo(Job.Step.DONE);
+        assertThat(willInherit(removed, split.child()))
+                .as("a child that exists must answer for itself")
+                .isFalse();
+    }
+
+    private ShardReply ask(ShardRequest request) {
+        CompletableFuture<ShardReply> reply = new CompletableFuture<>();
+        cluster.shards("a").calls().call(2, request, reply::complete);
+        return reply.join();
+    }
+
+    private boolean willInherit(long revision, int child) {
+        String leader = cluster.leader(2);
+        CallFuture answer = new CallFuture();
+        byte[] question = new BodyWriter(12).i64(revision).i32(child).bytes();
+        cluster.host(leader.equals("a") ? "b" : "a")
+                .transport(2)
+                .call(leader, MessageIds.SHARD_CHILD_USERS, question, 30_000, answer);
+        return answer.join()[0] == 1;
     }
 
     @Test

@@ -2,6 +2,7 @@ package dev.varve.sharding;
 
 import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.AttemptId;
+import dev.varve.commands.shards.CheckedScan;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.shards.ShardReply;
@@ -18,6 +19,7 @@ import dev.varve.storage.io.Ticker;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** Carries the messages of locks and outcomes between the {@link ShardLeader}s of all nodes. Thread-safe. */
 final class LeaderCalls implements ShardCalls {
@@ -34,6 +36,8 @@ final class LeaderCalls implements ShardCalls {
     private static final long HAND_OVER_MILLIS = 1000;
     private static final ShardReply NO_LEADER = new ShardReply.Unavailable("no leader is known");
     private static final ShardReply NO_USERS = new ShardReply.Unavailable("its leader waits for the users of the root");
+    private static final ShardReply NEWER_USERS =
+            new ShardReply.Unavailable("it has a change of users that this node lacked when the read began");
     private static final ShardReply NO_PLACE = new ShardReply.Unavailable("too many reads of this node wait for it");
 
     private final Shards shards;
@@ -72,6 +76,13 @@ final class LeaderCalls implements ShardCalls {
                                 replica,
                                 ShardCodec.decodeRequest(body),
                                 answer -> reply.answer(ShardCodec.encode(answer))));
+        replica.transport()
+                .handle(
+                        MessageIds.SHARD_SCAN,
+                        (_, body, reply) -> handleScan(
+                                replica,
+                                ShardCodec.decodeScan(body),
+                                answer -> reply.answer(ShardCodec.encode(answer))));
     }
 
     /** A transfer that begins and then fails resumes the sequencer, which reads its rows again. */
@@ -86,10 +97,6 @@ final class LeaderCalls implements ShardCalls {
         replica.transport().scheduleOnWorker(transfer, delayMillis);
     }
 
-    /**
-     * The home checks the rights of a write. So it must have each change of users that this shard has seen. Writing
-     * that row makes the home check its running writes again.
-     */
     private void handle(ShardReplica replica, ShardRequest request, Consumer<ShardReply> caller) {
         AttemptId attempt = switch (request) {
             case ShardRequest.Lock lock -> lock.attempt();
@@ -97,8 +104,33 @@ final class LeaderCalls implements ShardCalls {
             case ShardRequest.Prepare prepare -> prepare.attempt();
             default -> null;
         };
-        long users = attempt == null || attempt.isRead() ? 0 : replica.usersRevision();
-        if (attempt == null || host.userSpread().has(attempt.home(), users)) {
+        if (attempt == null || attempt.isRead()) {
+            pass(replica, request, caller);
+        } else {
+            passForWrite(replica, attempt, request, caller);
+        }
+    }
+
+    /** A read that is refused starts again, and its rights are then checked against the newer users. */
+    private void handleScan(ShardReplica replica, CheckedScan request, Consumer<ShardReply> caller) {
+        if (request.attempt().isRead()) {
+            pass(
+                    replica,
+                    request.scan(),
+                    reply -> caller.accept(replica.usersRevision() > request.usersRevision() ? NEWER_USERS : reply));
+        } else {
+            passForWrite(replica, request.attempt(), request.scan(), caller);
+        }
+    }
+
+    /**
+     * The home checks the rights of a write. So it must have each change of users that this shard has seen. Writing
+     * that row makes the home check its running writes again.
+     */
+    private void passForWrite(
+            ShardReplica replica, AttemptId attempt, ShardRequest request, Consumer<ShardReply> caller) {
+        long users = replica.usersRevision();
+        if (host.userSpread().has(attempt.home(), users)) {
             pass(replica, request, caller);
         } else if (!replica.hasUsers()) {
             caller.accept(NO_USERS);
@@ -158,16 +190,38 @@ final class LeaderCalls implements ShardCalls {
 
     @Override
     public void call(int shard, ShardRequest asked, Consumer<ShardReply> reply) {
-        ShardRequest request = asked instanceof ShardRequest.Prepare prepare ? withLevel(prepare) : asked;
+        route(shard, asked instanceof ShardRequest.Prepare prepare ? withLevel(prepare) : asked, null, reply);
+    }
+
+    @Override
+    public void scan(int shard, CheckedScan request, Consumer<ShardReply> reply) {
+        route(shard, request.scan(), request, reply);
+    }
+
+    @Override
+    public long usersRevision() {
+        ShardReplica root = host.replica(Descriptor.ROOT);
+        return root == null ? 0 : root.store().state().visibleRevision();
+    }
+
+    /** @param checked the request with its sender, if it is a scan */
+    private void route(int shard, ShardRequest request, @Nullable CheckedScan checked, Consumer<ShardReply> reply) {
         String leader = leaders.likely(shard);
         ShardReplica local = host.replica(shard);
         if (leader != null && !leader.equals(host.node())) {
             // The envelope of shard 0 would address the node, and not the root.
-            send(local == null || shard != 0 ? host.transport(shard) : local.transport(), leader, request, reply);
-        } else if (leader != null && local != null) {
-            handle(local, request, reply);
-        } else {
+            RaftTransport transport = local == null || shard != 0 ? host.transport(shard) : local.transport();
+            if (checked != null && host.members().answers(leader, MessageIds.SHARD_SCAN)) {
+                send(transport, leader, request, MessageIds.SHARD_SCAN, ShardCodec.encode(checked), reply);
+            } else {
+                send(transport, leader, request, MessageIds.SHARD_CALL, ShardCodec.encode(request), reply);
+            }
+        } else if (leader == null || local == null) {
             reply.accept(NO_LEADER);
+        } else if (checked != null) {
+            handleScan(local, checked, reply);
+        } else {
+            handle(local, request, reply);
         }
     }
 
@@ -177,8 +231,13 @@ final class LeaderCalls implements ShardCalls {
         return home == null ? prepare : prepare.at(home.level());
     }
 
-    private void send(RaftTransport transport, String leader, ShardRequest request, Consumer<ShardReply> reply) {
-        byte[] body = ShardCodec.encode(request);
+    private void send(
+            RaftTransport transport,
+            String leader,
+            ShardRequest request,
+            int message,
+            byte[] body,
+            Consumer<ShardReply> reply) {
         Runnable free =
                 request instanceof ShardRequest.Lock lock && lock.attempt().isRead()
                         ? readPlaces.tryTake(transport.shard(), lock.tenant(), body.length)
@@ -208,10 +267,10 @@ final class LeaderCalls implements ShardCalls {
             }
         };
         if (request.isUrgent()) {
-            transport.callUrgently(leader, MessageIds.SHARD_CALL, body, ANSWER_MILLIS, callback);
+            transport.callUrgently(leader, message, body, ANSWER_MILLIS, callback);
         } else {
             int keys = request instanceof ShardRequest.Lock lock ? lock.keys().size() : 0;
-            transport.call(leader, MessageIds.SHARD_CALL, body, ANSWER_MILLIS + keys / KEYS_PER_MILLI, callback);
+            transport.call(leader, message, body, ANSWER_MILLIS + keys / KEYS_PER_MILLI, callback);
         }
     }
 

@@ -160,6 +160,9 @@ public final class LockSet implements AutoCloseable {
     private final LockMemory limit;
     private final Owner owner;
 
+    /** The rights of the attempt are checked against these users, or later ones. */
+    private final long usersRevision;
+
     /** The parts of the named keys are in the order of their keys. Others follow. */
     private final List<Part> parts = new CopyOnWriteArrayList<>();
 
@@ -202,6 +205,7 @@ public final class LockSet implements AutoCloseable {
         this.tenant = tenant;
         this.limit = limit;
         this.owner = owner;
+        this.usersRevision = calls.usersRevision();
     }
 
     // ---- Locking ----
@@ -555,7 +559,11 @@ public final class LockSet implements AutoCloseable {
     /** Sends a request, and waits for the reply. */
     ShardReply ask(int shard, ShardRequest request) {
         CompletableFuture<ShardReply> reply = new CompletableFuture<>();
-        calls.call(shard, request, reply::complete);
+        if (request instanceof ShardRequest.Scan scan) {
+            calls.scan(shard, new CheckedScan(attempt, usersRevision, scan), reply::complete);
+        } else {
+            calls.call(shard, request, reply::complete);
+        }
         return calls.await(reply);
     }
 

@@ -23,6 +23,16 @@ public interface ShardCalls {
      */
     void call(int shard, ShardRequest request, Consumer<ShardReply> reply);
 
+    /** Like {@link #call}, for a scan. A shard refuses it if the sender lacks a change of users. */
+    default void scan(int shard, CheckedScan request, Consumer<ShardReply> reply) {
+        call(shard, request.scan(), reply);
+    }
+
+    /** Returns the revision of the root up to which this node has the users. */
+    default long usersRevision() {
+        return 0;
+    }
+
     /** Runs a task after a delay, on another thread. */
     void later(Runnable task, long millis);
 

@@ -21,6 +21,11 @@ public interface ShardPlaces {
         return false;
     }
 
+    /** Returns the parent of a shard whose split may be written or not; 0 for any other shard. */
+    default int splittingParent(int shard) {
+        return 0;
+    }
+
     /** What the catalogue says about the restored store of a shard. */
     enum Restored {
         /** The shard has had no replica since the restore. */

@@ -95,11 +95,17 @@ public final class MessageIds {
     /** Asks the leader of a shard to confirm that a cancelled split was not written. */
     public static final int SHARD_UNSPLIT = 109;
 
+    /** Like {@link #SHARD_USERS}, and asks whether the child of a split will inherit that revision. */
+    public static final int SHARD_CHILD_USERS = 110;
+
+    /** Asks the leader of a shard for the scan of {@link #SHARD_CALL}, after a check of the sender's users. */
+    public static final int SHARD_SCAN = 111;
+
     /**
      * The highest number that a node answers, which it reports in its status. Nodes of 0.4.0 report {@link #PROGRESS},
      * but also answer the messages of shards up to {@link #SHARD_COMPARE}.
      */
-    public static final int NEWEST = SHARD_UNSPLIT;
+    public static final int NEWEST = SHARD_SCAN;
 
     /** The highest number that nodes answer that do not report one. */
     public static final int NEWEST_UNREPORTED = RELEASE;

@@ -1,6 +1,7 @@
 package dev.varve.replication.messages;
 
 import dev.varve.commands.shards.AttemptId;
+import dev.varve.commands.shards.CheckedScan;
 import dev.varve.commands.shards.LockId;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
@@ -135,6 +136,25 @@ public final class ShardCodec {
             case RAISE -> new ShardRequest.Raise(CommandCodec.revision(in));
             default -> throw new IllegalArgumentException("unknown kind of request to a shard: " + kind);
         };
+    }
+
+    /** Encodes the request of {@link MessageIds#SHARD_SCAN}. */
+    public static byte[] encode(CheckedScan request) {
+        return attempt(new BodyWriter(2 * SMALL_BYTES), request.attempt())
+                .i64(request.usersRevision())
+                .longBytes(encode(request.scan()))
+                .bytes();
+    }
+
+    /** Decodes such a request. Throws an {@link IllegalArgumentException} if the bytes are none. */
+    public static CheckedScan decodeScan(byte[] body) {
+        BodyReader in = new BodyReader(body);
+        AttemptId attempt = attempt(in);
+        long usersRevision = in.i64();
+        if (decodeRequest(in.longBytes()) instanceof ShardRequest.Scan scan) {
+            return new CheckedScan(attempt, usersRevision, scan);
+        }
+        throw new IllegalArgumentException("the request to a shard is no scan");
     }
 
     /** A prepared row whose frames are damaged could never be finished. */

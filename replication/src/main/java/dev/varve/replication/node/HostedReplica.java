@@ -94,7 +94,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
                 transport, this::level, ClusterLevel.HIGHEST, this::leader, this::copyLevel, this::copyLevel);
         this.voters = new VoterChange(raft(), transport, peers().statuses(), store.nodeId());
         this.parent = parentOf(store.state());
-        this.usersWriter = users.answer(transport, requests(), () -> leadingTerm() != 0);
+        this.usersWriter = users.answer(transport, requests(), () -> leadingTerm() != 0, this::lacksChild);
         requests().holdBackBy(new CommandLevel((level, _, callback) -> copyForCommand(level, callback), this::level));
     }
 
@@ -107,6 +107,16 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
         } catch (IOException | StoreException e) {
             logger.warn("cannot read the descriptor of shard {}", state.shard(), e);
             return Descriptor.NO_PARENT;
+        }
+    }
+
+    /** Returns whether this replica is certain that it has applied no split with some child. */
+    private boolean lacksChild(int child) {
+        try {
+            Descriptor own = shardView().descriptor();
+            return own.id() == shard() && own.children().stream().noneMatch(each -> each.id() == child);
+        } catch (StoreException e) { // The view has logged it, and the other replicas are asked too.
+            return false;
         }
     }
 

@@ -447,13 +447,14 @@ public final class ShardHost {
                 transport,
                 new ConcurrentHashMap<>(),
                 new ShardStatuses(transport, this::running),
-                new UserSpread(places, this::transport, this::usersWriter, this::usersRevisionOfLeader));
+                new UserSpread(
+                        places, this::transport, this::usersWriter, members::answers, this::usersRevisionOfLeader));
     }
 
     private ShardUsers.Writer usersWriter(int shard) {
         HostedShard hosted = shards.get(shard);
         HostedReplica replica = hosted == null ? null : hosted.replica();
-        return replica == null ? (_, callback) -> callback.accept(false) : replica.usersWriter();
+        return replica == null ? (_, _, callback) -> callback.accept(false) : replica.usersWriter();
     }
 
     private long usersRevisionOfLeader() {
@@ -678,6 +679,12 @@ public final class ShardHost {
         public boolean isPlanned(int shard) {
             ShardPlaces known = catalogue;
             return known != null && known.isPlanned(shard);
+        }
+
+        @Override
+        public int splittingParent(int shard) {
+            ShardPlaces known = catalogue;
+            return known == null ? 0 : known.splittingParent(shard);
         }
 
         @Override

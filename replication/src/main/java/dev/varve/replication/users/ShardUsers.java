@@ -15,9 +15,11 @@ import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.UserRows;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -116,16 +118,23 @@ public final class ShardUsers {
     /** Takes a request to write a revision, and reports whether the row is committed. Never blocks. */
     @FunctionalInterface
     public interface Writer {
-        void write(long wanted, Consumer<Boolean> callback);
+
+        /** @param child unless 0, the answer is yes only if this child of a split will inherit the row */
+        void write(long wanted, int child, Consumer<Boolean> callback);
     }
 
     /**
      * Starts to answer other nodes, and to write the row while this node leads the shard.
      *
+     * @param lacksChild returns whether the replica has applied no split with a child
      * @return what takes the requests of this node
      */
-    public Writer answer(RaftTransport transport, GroupRequests requests, BooleanSupplier leads) {
-        Writer writer = (wanted, callback) -> {
+    public Writer answer(
+            RaftTransport transport, GroupRequests requests, BooleanSupplier leads, IntPredicate lacksChild) {
+        Writer writer = (wanted, child, caller) -> {
+            // In this order: a split that the replica lacks after it has the row follows that row in the log.
+            Consumer<Boolean> callback =
+                    has -> caller.accept(has && (child == 0 || (revision >= wanted && lacksChild.test(child))));
             long present = revision();
             if (present >= wanted || !leads.getAsBoolean()) {
                 callback.accept(present >= wanted && present != UNREADABLE);
@@ -141,11 +150,16 @@ public final class ShardUsers {
                 }
             });
         };
-        transport.handle(
-                MessageIds.SHARD_USERS,
-                (from, body, reply) -> writer.write(
-                        new BodyReader(body).i64(), written -> reply.answer(new byte[] {(byte) (written ? 1 : 0)})));
-        return (wanted, callback) -> transport.scheduleOnWorker(() -> writer.write(wanted, callback), 0);
+        for (int message : List.of(MessageIds.SHARD_USERS, MessageIds.SHARD_CHILD_USERS)) {
+            transport.handle(message, (from, body, reply) -> {
+                BodyReader in = new BodyReader(body);
+                writer.write(
+                        in.i64(),
+                        message == MessageIds.SHARD_USERS ? 0 : in.i32(),
+                        yes -> reply.answer(new byte[] {(byte) (yes ? 1 : 0)}));
+            });
+        }
+        return (wanted, child, callback) -> transport.scheduleOnWorker(() -> writer.write(wanted, child, callback), 0);
     }
 
     private synchronized void write(long wanted, GroupRequests requests, Consumer<Boolean> callback) {

@@ -11,6 +11,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
@@ -19,7 +20,10 @@ import java.util.function.Supplier;
 /**
  * Asks shards to write the revision of the users. It asks all nodes of a shard, since only they know its leader, until
  * one says that the {@linkplain ShardUsers row} is committed. The leader of the root keeps asking every shard, and its
- * successor asks them all again. Thread-safe.
+ * successor asks them all again.
+ *
+ * <p>The child of a split may not exist yet. So its parent is asked too, whether the child will inherit the row. Either
+ * answer is enough. Thread-safe.
  */
 public final class UserSpread {
 
@@ -32,6 +36,7 @@ public final class UserSpread {
     private final ShardPlaces places;
     private final IntFunction<RaftTransport> transports;
     private final IntFunction<ShardUsers.Writer> local;
+    private final BiPredicate<String, Integer> answers;
     private final LongSupplier revision;
 
     /** The highest revision that each shard is known to have. */
@@ -45,23 +50,30 @@ public final class UserSpread {
 
     private final Set<Waiter> waiters = ConcurrentHashMap.newKeySet();
 
-    /** A recovery may lose the row, so an answer holds for one epoch. */
-    private record Group(int shard, int epoch) {}
+    /**
+     * A recovery may lose the row, so an answer holds for one epoch.
+     *
+     * @param child the child that will inherit the row of the shard, or 0 for the shard itself
+     */
+    private record Group(int shard, int epoch, int child) {}
 
-    private record Question(int shard, String node) {}
+    private record Question(int shard, int child, String node) {}
 
     private record Waiter(Supplier<List<Integer>> shards, long revision, CompletableFuture<Void> done) {}
 
     /**
      * @param transports returns the transport that calls a shard
      * @param local returns what asks this node's replica of a shard. A node may not reach its own address
+     * @param answers returns whether a node knows a message
      * @param revision returns the revision of the users if this node leads the root, and else 0
      */
     public UserSpread(
             ShardPlaces places,
             IntFunction<RaftTransport> transports,
             IntFunction<ShardUsers.Writer> local,
+            BiPredicate<String, Integer> answers,
             LongSupplier revision) {
+        this.answers = answers;
         this.places = places;
         this.transports = transports;
         this.local = local;
@@ -89,7 +101,7 @@ public final class UserSpread {
 
     /** Returns whether a shard has confirmed a revision to this node. */
     public boolean has(int shard, long wanted) {
-        return wanted == 0 || written.getOrDefault(group(shard), 0L) >= wanted;
+        return wanted == 0 || written.getOrDefault(group(shard, 0), 0L) >= wanted;
     }
 
     /** Returns the shards that have not confirmed the users for about a second. Only the root's leader knows any. */
@@ -105,7 +117,11 @@ public final class UserSpread {
         waiters.add(waiter);
         var _ = waiter.done.orTimeout(timeoutMillis, TimeUnit.MILLISECONDS).whenComplete((_, _) -> {
             waiters.remove(waiter);
-            callback.accept(lacking(shards.get(), wanted));
+            List<Integer> lacking = lacking(shards.get(), wanted);
+            // While its parent lacks the row, it is unknown whether a child exists.
+            callback.accept(lacking.stream()
+                    .filter(shard -> !lacking.contains(places.splittingParent(shard)))
+                    .toList());
         });
         serve(waiter);
     }
@@ -136,22 +152,37 @@ public final class UserSpread {
     }
 
     private List<Integer> lacking(List<Integer> shards, long wanted) {
-        return shards.stream().filter(shard -> !has(shard, wanted)).toList();
+        return shards.stream()
+                .filter(shard -> !has(shard, wanted) && !inherits(shard, wanted))
+                .toList();
     }
 
-    private Group group(int shard) {
-        return new Group(shard, places.epoch(shard));
+    private boolean inherits(int child, long wanted) {
+        int parent = places.splittingParent(child);
+        return parent != 0 && written.getOrDefault(group(parent, child), 0L) >= wanted;
+    }
+
+    private Group group(int shard, int child) {
+        return new Group(shard, places.epoch(shard), child);
     }
 
     private void ask(List<Integer> shards, long wanted) {
-        shards.forEach(shard -> places.nodes(shard).forEach(node -> ask(new Question(shard, node), wanted)));
+        for (int shard : shards) {
+            places.nodes(shard).forEach(node -> ask(new Question(shard, 0, node), wanted));
+            int parent = places.splittingParent(shard);
+            if (parent != 0) {
+                places.nodes(parent).stream()
+                        .filter(node -> answers.test(node, MessageIds.SHARD_CHILD_USERS))
+                        .forEach(node -> ask(new Question(parent, shard, node), wanted));
+            }
+        }
     }
 
     private void ask(Question question, long wanted) {
         if (!open.add(question)) {
             return;
         }
-        Group group = group(question.shard);
+        Group group = group(question.shard, question.child);
         var _ = send(question, wanted).whenComplete((yes, failure) -> {
             open.remove(question);
             if (failure == null && yes) {
@@ -168,12 +199,17 @@ public final class UserSpread {
         RaftTransport transport = transports.apply(question.shard);
         if (question.node.equals(transport.identity().node())) {
             CompletableFuture<Boolean> here = new CompletableFuture<>();
-            local.apply(question.shard).write(wanted, here::complete);
+            local.apply(question.shard).write(wanted, question.child, here::complete);
             return here.orTimeout(ANSWER_MILLIS, TimeUnit.MILLISECONDS);
         }
         CallFuture answer = new CallFuture();
-        byte[] body = new BodyWriter(Long.BYTES).i64(wanted).bytes();
-        transport.callUrgently(question.node, MessageIds.SHARD_USERS, body, ANSWER_MILLIS, answer);
+        BodyWriter body = new BodyWriter(Long.BYTES + Integer.BYTES).i64(wanted);
+        int message = MessageIds.SHARD_USERS;
+        if (question.child != 0) {
+            message = MessageIds.SHARD_CHILD_USERS;
+            body.i32(question.child);
+        }
+        transport.callUrgently(question.node, message, body.bytes(), ANSWER_MILLIS, answer);
         return answer.thenApply(yes -> yes.length > 0 && yes[0] == 1);
     }
 }

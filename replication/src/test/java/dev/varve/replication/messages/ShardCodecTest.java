@@ -8,6 +8,7 @@ import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.shards.AttemptId;
+import dev.varve.commands.shards.CheckedScan;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.LockId;
 import dev.varve.commands.shards.ShardReply;
@@ -86,6 +87,16 @@ class ShardCodecTest {
                     .usingRecursiveComparison()
                     .isEqualTo(request);
         }
+    }
+
+    @Test
+    void aScanArrivesWithItsSender() {
+        CheckedScan scan =
+                new CheckedScan(ATTEMPT, 7, new ShardRequest.Scan(Tenant.user("ann"), KeyRange.atLeast(A), true, 8));
+
+        assertThat(ShardCodec.decodeScan(ShardCodec.encode(scan)))
+                .usingRecursiveComparison()
+                .isEqualTo(scan);
     }
 
     @Test

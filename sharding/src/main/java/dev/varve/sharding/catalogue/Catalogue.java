@@ -272,6 +272,12 @@ public final class Catalogue implements ShardPlaces {
         return job != null && job.child() == shard && job.isPlanned();
     }
 
+    @Override
+    public int splittingParent(int shard) {
+        Job job = jobOf(shard);
+        return job != null && job.child() == shard && job.isUnwrittenSplit() ? job.shard() : 0;
+    }
+
     /** Returns how many replicas a node has when the running jobs have added theirs. */
     public int replicasOn(String node) {
         return (int) ids.stream().filter(shard -> nodes(shard).contains(node)).count();

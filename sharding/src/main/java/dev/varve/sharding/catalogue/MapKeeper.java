@@ -230,6 +230,11 @@ public final class MapKeeper implements ShardPlaces {
     }
 
     @Override
+    public int splittingParent(int shard) {
+        return catalogue().splittingParent(shard);
+    }
+
+    @Override
     public Restored restored(int shard) {
         Catalogue.Listed row = unreadable ? null : catalogue().listed(shard);
         if (row == null) {

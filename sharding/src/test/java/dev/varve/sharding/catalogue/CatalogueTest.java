@@ -87,6 +87,17 @@ class CatalogueTest {
     }
 
     @Test
+    void theParentIsAskedAboutItsChildUntilTheJobHasSeenTheSplit() {
+        Job writing = split(1).at(Job.Step.WRITE);
+        for (Job job : List.of(writing, writing.at(Job.Step.FLUSH).cancelling("why"))) {
+            assertThat(Catalogue.EMPTY.with(List.of(job)).splittingParent(2)).isEqualTo(1);
+            assertThat(Catalogue.EMPTY.with(List.of(job)).splittingParent(1)).isZero();
+        }
+        assertThat(Catalogue.EMPTY.with(List.of(writing.linking())).splittingParent(2))
+                .isZero();
+    }
+
+    @Test
     void theJobsThatEndedFirstAreForgottenButNoNumberIsUsedAgain() {
         Catalogue catalogue = Catalogue.EMPTY.with(List.of(split(1)));
         for (long number = 100; number > 1; number--) {
