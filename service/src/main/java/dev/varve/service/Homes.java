@@ -78,6 +78,16 @@ public final class Homes {
         return isSharded() && shards.router().leader(shard) == null;
     }
 
+    /** Returns whether this node has lately heard from the leader of a shard. Otherwise it asks for the leader. */
+    public boolean hasRecentLeader(int shard) {
+        return !isSharded() || shards.router().hasRecentLeader(shard);
+    }
+
+    /** Asks for the leaders of some shards, unless this node has lately done so. */
+    public void refreshLeaders(Set<Integer> all) {
+        all.forEach(this::hasRecentLeader);
+    }
+
     /** Returns whether a write spans shards, or may do so after a split. Other writes can then overtake it. */
     public boolean maySpan(Write write) {
         if (!isSharded()) {

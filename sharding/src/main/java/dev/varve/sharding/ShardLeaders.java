@@ -31,6 +31,9 @@ final class ShardLeaders {
     /** The same if no local replica would notice a change. A frozen leader refuses nothing. */
     private static final long REFRESH_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
 
+    /** A leader answers more often than this while requests need it. */
+    private static final long RECENT_NANOS = 2 * REFRESH_NANOS;
+
     private static final long ANSWER_MILLIS = 2000;
     private static final byte[] QUESTION = {};
 
@@ -90,6 +93,15 @@ final class ShardLeaders {
         return leader;
     }
 
+    /**
+     * Returns whether the local replica knows a leader, or the confirmed one has answered lately. Nobody asks while no
+     * request needs the shard, so a confirmed leader may have been silent for hours.
+     */
+    boolean isRecent(int shard) {
+        return local(shard) != null
+                || (likely(shard) != null && ticker.nanos() - search(shard).confirmedNanos < RECENT_NANOS);
+    }
+
     /** Asks again, because the leader has refused a call or has not answered. */
     void doubt(int shard) {
         if (shard != 0) {
@@ -122,6 +134,9 @@ final class ShardLeaders {
 
         /** Written under the monitor. */
         private volatile long askedNanos = ticker.nanos() - REFRESH_NANOS;
+
+        /** When the leader last answered. Written under the monitor. */
+        private volatile long confirmedNanos = ticker.nanos() - RECENT_NANOS;
 
         @GuardedBy("this")
         private long term;
@@ -201,6 +216,7 @@ final class ShardLeaders {
                 before = leader;
                 if (deciding > term || node.equals(before)) {
                     term = Math.max(0, deciding);
+                    confirmedNanos = ticker.nanos();
                     leader = deciding > 0 ? node : null;
                 }
                 changed = !Objects.equals(before, leader);

@@ -269,6 +269,11 @@ public final class ShardRouter {
         return leaders.likely(shard);
     }
 
+    /** Returns whether this node has lately heard from the leader of a shard. Otherwise it starts to ask. */
+    public boolean hasRecentLeader(int shard) {
+        return leaders.isRecent(shard);
+    }
+
     /** Asks for the leader of a shard again, because a call to it has failed. */
     public void doubt(int shard) {
         leaders.doubt(shard);

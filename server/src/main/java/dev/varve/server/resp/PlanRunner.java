@@ -73,6 +73,9 @@ final class PlanRunner {
      */
     private Map<Integer, Long> failing = Map.of();
 
+    /** Whether a pipeline was split since the last reply. Its first command has only the time that is left. */
+    private boolean wasSplit;
+
     private boolean proceeding;
 
     // The last write that has changed something.
@@ -290,6 +293,7 @@ final class PlanRunner {
                         ? homes().shardsOf(operations).stream().allMatch(this::isSound)
                         : isSound(shard);
                 if (length > 0 && !(isSound && hasLeaders)) {
+                    homes().refreshLeaders(shardsOf(commands)); // The next pipeline may then be longer.
                     break;
                 }
                 isSound = hasLeaders;
@@ -301,7 +305,7 @@ final class PlanRunner {
     }
 
     private boolean isSound(int shard) {
-        return !failing.containsKey(shard) && !homes().lacksLeader(shard);
+        return !failing.containsKey(shard) && homes().hasRecentLeader(shard);
     }
 
     private static int levelOf(Plan plan) {
@@ -354,29 +358,34 @@ final class PlanRunner {
         } else {
             Set<Integer> shards = shardsOf(commands);
             List<Integer> lost = shards.stream().filter(homes()::lacksLeader).toList();
-            blame(lost.isEmpty() ? shards : lost);
+            blame(lost.isEmpty() && !wasSplit ? shards : lost);
+            if (homes().isSharded() && !connection.clientLeft()) {
+                progressNanos = connection.loop().now(); // The client gets a reply, so it goes on waiting.
+            }
         }
+        wasSplit = false;
         connection.sendAnswers();
         proceed();
     }
 
-    /** Its commands are to be submitted again. */
+    /** Its commands are to be submitted again. The client has had no reply, so a write gets no further time. */
     void putBack(List<PipedCommand> commands) {
         commands.reversed().forEach(waiting::addFirst);
         Set<Integer> shards = shardsOf(commands);
         blame(shards.stream()
                 .filter(shard -> shards.size() == 1 || homes().lacksLeader(shard))
                 .toList());
+        wasSplit = true;
+        if (homes().isSharded() && commands.getFirst().onlyReads) {
+            progressNanos = connection.loop().now();
+        }
         proceed();
     }
 
-    /** Notes the shards for which the last pipeline has failed. The commands of other shards get their full time. */
+    /** Notes the shards for which the last pipeline has failed. */
     private void blame(Collection<Integer> shards) {
         failing = new HashMap<>(failing);
         shards.forEach(shard -> failing.put(shard, countedNanos));
-        if (homes().isSharded()) {
-            progressNanos = connection.loop().now();
-        }
     }
 
     /** Lets it pass the queue for memory, if this connection holds memory that only its own progress frees. */
