@@ -31,12 +31,15 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Single cases in three shards without faults: shard 1 has the keys below h, 2 those below p, and 3 the others. */
 class SpanningWriteTest {
@@ -822,6 +825,83 @@ class SpanningWriteTest {
 
         assertThat(passed).containsExactly(true);
         cluster.catalogue.await(locked).close();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {5, 30})
+    void longScriptsThatFollowEachOtherDoNotStarveARead(int timeoutSeconds) {
+        CompletableFuture<Boolean> locked = new CompletableFuture<>();
+        long deadlineNanos = cluster.nanos + timeoutSeconds * 1_000_000_000L;
+        sendScriptsUntil(locked);
+        cluster.catalogue.later(
+                () -> new ReadLocks(cluster.catalogue, cluster.stamp(), LockMemory.ofHeap(cluster.heapBytes))
+                        .lock(
+                                Tenant.ANONYMOUS,
+                                List.of(bytes("a"), bytes("q")),
+                                List.of(),
+                                deadlineNanos,
+                                (locks, _) -> {
+                                    locked.complete(locks != null);
+                                    Optional.ofNullable(locks).ifPresent(LockSet::close);
+                                }),
+                100);
+
+        cluster.runUntil(locked::isDone);
+
+        assertThat(locked).isCompletedWithValue(true);
+    }
+
+    @Test
+    void theWritersBehindAReadThatKeepsItsPlaceLearnOfTheProgressOfTheScript() {
+        long begin = cluster.nanos;
+        long[] advanced = {0};
+        WaitObserver observer = new WaitObserver() {
+            @Override
+            public void advanced(long nanos) {
+                advanced[0] = nanos;
+            }
+        };
+        Answer writer = new Answer();
+
+        run("q", view -> {
+            view.spend(20_000);
+            for (int i = 0; i < 18; i++) {
+                if (i == 0) {
+                    new ReadLocks(cluster.catalogue, cluster.stamp(), LockMemory.ofHeap(cluster.heapBytes))
+                            .lock(
+                                    Tenant.ANONYMOUS,
+                                    List.of(bytes("a"), bytes("q")),
+                                    List.of(),
+                                    begin + 2_500_000_000L,
+                                    (locks, _) -> Optional.ofNullable(locks).ifPresent(LockSet::close));
+                } else if (i == 1) {
+                    cluster.submit(
+                            cluster.catalogue, puts("a").observedBy(observer).command(Sender.ANONYMOUS), writer);
+                }
+                cluster.runFor(100);
+                view.spend(20_000);
+            }
+        });
+
+        assertThat(await(writer).committed).isPositive();
+        assertThat(advanced[0] - begin).isGreaterThan(1_000_000_000L);
+    }
+
+    /** Each script takes a second, and the next one already waits. */
+    private void sendScriptsUntil(CompletableFuture<Boolean> end) {
+        var _ = send(new Write()
+                .add(new Script("q", view -> {
+                    view.put(bytes("q"), bytes("1"), 0);
+                    view.spend(20_000);
+                    if (!end.isDone()) {
+                        sendScriptsUntil(end);
+                    }
+                    for (int i = 0; i < 10; i++) {
+                        cluster.runFor(100);
+                        view.spend(20_000);
+                    }
+                }))
+                .command(Sender.ANONYMOUS));
     }
 
     @Test

@@ -19,6 +19,9 @@ public final class ReadLocks {
 
     private static final long ASIDE_MILLIS = 1000;
 
+    /** A read that steps aside loses its place. Scripts that follow each other would starve it without this limit. */
+    private static final int ASIDES_MAX = 3;
+
     /** Receives the locks, which it must confirm or close, or else why there are none. It must not block. */
     @FunctionalInterface
     public interface Callback {
@@ -61,9 +64,14 @@ public final class ReadLocks {
         private final List<KeyRange> ranges;
         private final long deadlineNanos;
         private final Callback callback;
+        private final long startNanos = calls.nanos();
         private int tries;
+        private int asides;
         private long beginNanos;
         private boolean gaveWay;
+
+        /** When the work for which the read waits has last advanced, or null. */
+        private volatile @Nullable Long advancedNanos;
 
         Read(Tenant tenant, List<byte[]> keys, List<KeyRange> ranges, long deadlineNanos, Callback callback) {
             this.tenant = tenant;
@@ -78,10 +86,30 @@ public final class ReadLocks {
             return calls.nanos() - deadlineNanos > 0;
         }
 
+        /** A read that steps aside comes back within the first half of its time. */
         @Override
         public boolean givesWay() {
-            gaveWay = calls.nanos() - beginNanos > PATIENCE_NANOS;
+            long now = calls.nanos();
+            long backNanos = now + TimeUnit.MILLISECONDS.toNanos(ASIDE_MILLIS);
+            gaveWay = now - beginNanos > PATIENCE_NANOS
+                    && asides < ASIDES_MAX
+                    && backNanos - startNanos < deadlineNanos - backNanos;
+            asides += gaveWay ? 1 : 0;
             return gaveWay;
+        }
+
+        /** The writers behind the locks of this read wait for the same work, so they learn of its progress. */
+        @Override
+        public int idleMillis() {
+            Long nanos = advancedNanos;
+            return nanos == null
+                    ? ShardRequest.NEVER
+                    : Math.clamp(TimeUnit.NANOSECONDS.toMillis(calls.nanos() - nanos), 0, ShardRequest.NEVER);
+        }
+
+        @Override
+        public void advanced(int idleMillis) {
+            advancedNanos = calls.nanos() - TimeUnit.MILLISECONDS.toNanos(idleMillis);
         }
 
         void attempt() {
