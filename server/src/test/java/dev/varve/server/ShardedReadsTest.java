@@ -833,8 +833,41 @@ class ShardedReadsTest {
                     return count + " of " + keysIn(view, "").size();
                 });
                 assertThat(right).isEqualTo("600 of " + (600 + KEYS.size()));
-                assertThat(runs).hasValueLessThan(20);
+                assertThat(runs).hasValueLessThanOrEqualTo(2 + 3); // The first scan also stops the read.
             }
+        }
+    }
+
+    @Test
+    void aReadIsRepeatedAtMostThreeTimesForUnnamedKeysOfAnyPrefixesAndShards() {
+        for (String node : cluster.nodes()) {
+            ShardedCluster.until(
+                    "the node knows all leaders",
+                    () -> KEYS.stream()
+                            .allMatch(key -> cluster.shards(node).router().leader(cluster.shardOf(key)) != null));
+            AtomicInteger runs = new AtomicInteger();
+            Operation script = new Operation() {
+                @Override
+                public List<byte[]> keys() {
+                    return List.of(bytes("b"), bytes("y"));
+                }
+
+                @Override
+                public Result apply(KeyView view) {
+                    runs.incrementAndGet();
+                    return new Result(
+                            null,
+                            0,
+                            bytes(KEYS.stream()
+                                    .map(key -> value(view, key))
+                                    .toList()
+                                    .toString()));
+                }
+            };
+            Reader reader = new Reader();
+            service(node).read(caller(node), List.of(script), terms(node), reader);
+            assertThat(valuesOf(reader)).containsExactly(KEYS.toString());
+            assertThat(runs).hasValueLessThanOrEqualTo(1 + 3);
         }
     }
 

@@ -25,8 +25,16 @@ final class FetchedKeys implements StoredKeys {
     static final class NeedsLocks extends Error {
         private static final long serialVersionUID = 1L;
 
+        /** The key that was not named, if that is the cause. */
+        final byte @Nullable [] key;
+
         NeedsLocks() {
+            this(null);
+        }
+
+        NeedsLocks(byte @Nullable [] key) {
             super("the read needs locks", null, false, false);
+            this.key = key;
         }
     }
 
@@ -71,7 +79,7 @@ final class FetchedKeys implements StoredKeys {
     private @Nullable Stored named(byte[] key) {
         Integer position = names.positions.get(ByteBuffer.wrap(key));
         if (position == null) {
-            throw new NeedsLocks();
+            throw new NeedsLocks(key);
         }
         return found.get(position);
     }

@@ -2,6 +2,7 @@ package dev.varve.service;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.LockSet;
 import dev.varve.commands.shards.RemoteKeys;
 import dev.varve.commands.sharing.Tenant;
@@ -21,15 +22,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Runs steps of a read on keys that were locked. It locks them, opens snapshots, and lets each leader confirm and end
  * its lock. Only then does the step run, so writers never wait for a client's script. If the step meets a further key,
- * all that is repeated with this key. One thread at a time.
+ * all that is repeated with more locks: first with this key, then with the shards of such keys, and at last with all
+ * shards. So the keys that a script has not named repeat it at most three times. One thread at a time.
  */
 final class LockedSteps {
-
-    /**
-     * So many keys that were not named are locked singly. Then the read locks the prefix that all such keys share, so a
-     * script with thousands of them is repeated only a few times.
-     */
-    private static final int SINGLE_KEYS_MAX = 4;
 
     private final Reading reading;
     private final ShardReads reads;
@@ -65,19 +61,32 @@ final class LockedSteps {
         new Attempt(step, reading.suspend()).begin();
     }
 
-    /** Returns the keys with the common prefix of those that were met, in their shards, as far as the user may read. */
+    /** Notes the key at which a step has stopped, unless it is null or was named. */
+    void meet(byte @Nullable [] key) {
+        if (key != null && named.stream().noneMatch(each -> Arrays.equals(each, key))) {
+            met.add(key);
+        }
+    }
+
+    /** Returns the ranges to lock besides the single keys, as far as the user may read. Each lies in one shard. */
     private List<KeyRange> rangesToLock() {
-        if (met.size() <= SINGLE_KEYS_MAX) {
+        if (met.size() < 2) {
             return List.of();
         }
-        List<byte[]> sorted = met.stream().sorted(Arrays::compareUnsigned).toList();
-        int common = Arrays.mismatch(sorted.getFirst(), sorted.getLast());
-        byte[] prefix = common < 0 ? sorted.getFirst() : Arrays.copyOf(sorted.getFirst(), common);
-        List<KeyRange> readable = ReadableRanges.of(reading.caller.current().user(), KeyRange.prefix(prefix));
-        return reads.cut(readable).stream()
+        return reads.cut(ReadableRanges.of(reading.caller.current().user(), KeyRange.all())).stream()
+                .filter(own -> {
+                    // This also asks for an unknown leader, in time for the next repetition.
+                    boolean hasLeader = hasLeader(own.getFirst());
+                    return (met.size() > 2 && hasLeader) || met.stream().anyMatch(ShardReads.hull(own)::contains);
+                })
                 .flatMap(List::stream)
-                .filter(range -> met.stream().anyMatch(range::contains))
                 .toList();
+    }
+
+    /** A shard that is down must not fail a read that may never need it. */
+    private boolean hasLeader(KeyRange range) {
+        int shard = reads.shards.map().shardWith(Descriptor.start(range)).id();
+        return reads.shards.router().leader(shard) != null;
     }
 
     private final class Attempt extends PooledRequest {
@@ -154,7 +163,7 @@ final class LockedSteps {
             try {
                 next = apply(locked);
             } catch (LockedKeys.NotLocked stop) {
-                met.add(stop.key);
+                meet(stop.key);
                 close();
                 new Attempt(step, suspended).begin();
                 return;

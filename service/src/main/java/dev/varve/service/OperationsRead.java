@@ -63,20 +63,20 @@ final class OperationsRead {
         if (results != null) {
             answer(results);
         } else if (needsShards) {
-            detour();
+            detour(null);
         } else if (!(cold && isOneKey() && reading.triesAgain(this::begin))) {
             inPool(() -> reserve(0));
         }
     }
 
-    /** Reads the keys in their shards. */
-    void beginAcrossShards(boolean needsLocks) {
-        spanning = new SpanningSteps(reading, operations, requireRights(), needsLocks);
+    /** Reads the keys in their shards. {@code met} is the key at which an attempt has stopped, or null. */
+    void beginAcrossShards(boolean needsLocks, byte @Nullable [] met) {
+        spanning = new SpanningSteps(reading, operations, requireRights(), needsLocks, met);
         inPool(() -> reserve(0));
     }
 
     /** Goes on after a foreign or prepared key. A read of one key needs no lock for that. */
-    private void detour() {
+    private void detour(byte @Nullable [] met) {
         needsShards = false;
         List<byte[]> keys = requireRights();
         byte[] first = keys.isEmpty() ? null : keys.getFirst();
@@ -90,7 +90,7 @@ final class OperationsRead {
             reading.afterPrepared(first, this::begin);
         } else {
             reading.reads().shards.learn(reading.descriptor());
-            beginAcrossShards(true);
+            beginAcrossShards(true, met);
         }
     }
 
@@ -192,7 +192,7 @@ final class OperationsRead {
             return switch (stop.need) {
                 case MEMORY -> () -> inPool(() -> reserve(bytesToTry(view)));
                 case TIME -> () -> Reading.guarded(reading, () -> reading.whenTimeIsLogged(() -> inPool(this::read)));
-                case SHARDS -> () -> Reading.guarded(reading, this::detour);
+                case SHARDS -> () -> Reading.guarded(reading, () -> detour(stop.key));
                 case DISK, THREAD, SNAPSHOT -> {
                     needsSnapshot = true;
                     yield () -> inPool(this::read);

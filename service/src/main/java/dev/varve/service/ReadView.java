@@ -74,9 +74,17 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
         final Need need;
 
+        /** The key that needs {@link Need#SHARDS}, if there is one. */
+        final byte @Nullable [] key;
+
         private Stop(Need need) {
+            this(need, null);
+        }
+
+        private Stop(Need need, byte @Nullable [] key) {
             super("the read has to wait", null, false, false);
             this.need = need;
+            this.key = key;
         }
     }
 
@@ -257,7 +265,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     private @Nullable Stored checked(byte[] key, @Nullable Stored found) {
         if (spanning == null && reading.checksKeys() && !mayShow(key)) {
-            throw new Stop(Need.SHARDS);
+            throw new Stop(Need.SHARDS, key);
         } else if (found != null && found.isCold()) {
             throw new Stop(Need.DISK);
         } else if (found != null) {

@@ -66,7 +66,8 @@ final class RoutedOperations extends RoutedRead {
 
     @Override
     void span() {
-        new OperationsRead(new Reading(this, reads.served.replica()), operations, reader).beginAcrossShards(false);
+        new OperationsRead(new Reading(this, reads.served.replica()), operations, reader)
+                .beginAcrossShards(false, null);
     }
 
     @Override

@@ -32,13 +32,20 @@ final class SpanningSteps {
     /**
      * @param named the keys that the operations name
      * @param needsLocks true to try no rounds
+     * @param met the key at which an earlier attempt has stopped, or null
      */
-    SpanningSteps(Reading reading, List<Operation> operations, List<byte[]> named, boolean needsLocks) {
+    SpanningSteps(
+            Reading reading,
+            List<Operation> operations,
+            List<byte[]> named,
+            boolean needsLocks,
+            byte @Nullable [] met) {
         ThreadShare share = Operation.shareOf(operations);
         this.reading = reading;
         this.reads = reading.reads();
         this.pool = reads.waiting.within(share);
         this.locked = new LockedSteps(reading, reads, named, share);
+        locked.meet(met);
         FetchedKeys.Names all = needsLocks || named.isEmpty() ? null : new FetchedKeys.Names(operations);
         // A read with too many keys for locks is always refused, and not only when it meets a write.
         this.names = all != null && all.lockBytes <= reads.lockMemory().bytesMax() ? all : null;
@@ -78,6 +85,7 @@ final class SpanningSteps {
             reading.requireTime();
             return requireNonNull(step.run());
         } catch (FetchedKeys.NeedsLocks e) {
+            locked.meet(e.key);
             return () -> runUnderLocks(step);
         } catch (RuntimeException | Error e) { // The request has to be answered all the same.
             ServiceException failure = ServiceException.ofRead(e);
