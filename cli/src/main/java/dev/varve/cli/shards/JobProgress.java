@@ -20,9 +20,8 @@ final class JobProgress implements AutoCloseable {
     private long barTotalBytes;
     private long barDoneBytes;
 
-    JobProgress(Console console, ShardJob job) {
+    JobProgress(Console console) {
         this.console = console;
-        console.say("Job " + job.number() + " " + ShardText.purpose(job) + ". It goes on if this command is stopped.");
     }
 
     void show(ShardJob job) {

@@ -50,7 +50,7 @@ abstract sealed class ShardChange implements Callable<Integer> {
             return ExitCode.OK;
         }
         ShardStatus.Shard parent = result.status().shard(result.job().shard());
-        if (parent != null && result.job().child() != null) {
+        if (parent != null && parent.id() != result.shard().id()) {
             console.println(ShardText.sentence(parent));
         }
         console.println(ShardText.sentence(result.shard()));

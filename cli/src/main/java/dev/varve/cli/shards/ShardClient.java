@@ -53,7 +53,7 @@ public final class ShardClient {
      */
     record Result(ShardJob job, ShardStatus status) {
 
-        /** Returns the shard that the job has created or moved. */
+        /** Returns the shard that the job has created or moved. A cancelled split has only its parent. */
         ShardStatus.Shard shard() {
             return Objects.requireNonNull(status.shard(subject(job)));
         }
@@ -122,12 +122,17 @@ public final class ShardClient {
     /** Cancels a move or a split, and returns it when it has ended. */
     Result cancel(long number) throws IOException {
         RequestTarget target = new RequestTarget(Routes.SHARDS_CANCEL).with(QueryParameters.JOB, Long.toString(number));
-        ShardJob job = follow(ShardJob.parse(send("POST", target)));
+        ShardJob job = ShardJob.parse(send("POST", target));
+        if (job.isRunning()) {
+            console.say("Cancelling job " + number + ", which " + ShardText.purpose(job) + "...");
+            job = awaitEnd(job);
+        }
         if (!job.step().equals(ShardJob.CANCELLED)) {
             throw new Failure("Job " + number + " was done before it could be cancelled." + SEE_LIST);
         }
         console.say("Job " + number + " is cancelled.");
-        return new Result(job, await("The list lacks its shard", status -> status.shard(job.shard()) != null));
+        int shard = job.shard();
+        return new Result(job, await("The list lacks its shard", status -> status.shard(shard) != null));
     }
 
     /** Recovers a shard, or only checks that. The server answers when the shard has its leader. */
@@ -221,7 +226,8 @@ public final class ShardClient {
     }
 
     private static int subject(ShardJob job) {
-        return Objects.requireNonNullElse(job.child(), job.shard());
+        Integer child = job.child();
+        return child == null || job.step().equals(ShardJob.CANCELLED) ? job.shard() : child;
     }
 
     private static boolean showsResult(ShardStatus status, ShardJob job) {
@@ -236,9 +242,15 @@ public final class ShardClient {
 
     /** Shows the progress of a job, and returns it when it has ended. */
     ShardJob follow(ShardJob begun) throws IOException {
+        console.say(
+                "Job " + begun.number() + " " + ShardText.purpose(begun) + ". It goes on if this command is stopped.");
+        return awaitEnd(begun);
+    }
+
+    private ShardJob awaitEnd(ShardJob begun) throws IOException {
         long number = begun.number();
         ShardJob job = begun;
-        try (JobProgress progress = new JobProgress(console, begun)) {
+        try (JobProgress progress = new JobProgress(console)) {
             while (job.isRunning()) {
                 progress.show(job);
                 pause();

@@ -418,6 +418,24 @@ class ShardsCommandTest {
     }
 
     @Test
+    void aCancelledSplitLeavesOnlyItsParent() {
+        changeAnswer = job("split", "write", 1, "it is being cancelled").toJson();
+        lists.add(status(
+                List.of(job("split", "cancelled", 1, "an operator asked for that")),
+                shard(1, null, null, "a:leader", "b", "c")));
+        assertThat(shell.run("shards", "cancel", "7")).isZero();
+        assertThat(shell.err())
+                .startsWith("Cancelling job 7, which splits shard 1 at 'm'")
+                .endsWith("Job 7 is cancelled.\n")
+                .doesNotContain("goes on");
+        assertThat(shell.out()).isEqualTo("Shard 1 has all keys, on a b c.\n");
+
+        assertThat(shell.run("shards", "split", "m")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("Job 7 was cancelled: an operator asked for that.");
+        assertThat(shell.out()).isEmpty();
+    }
+
+    @Test
     void aCancelledJobARefusalAndAnUnknownOutcomeFail() {
         changeAnswer = job("move", "fetch", 1, null).toJson();
         lists.add(status(List.of(job("move", "cancelled", 1, "d is silent"))));
