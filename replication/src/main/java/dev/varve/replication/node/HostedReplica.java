@@ -63,6 +63,9 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
     /** The replica as it was before it was closed because of its epoch, or null. */
     private volatile @Nullable Survivor remains;
 
+    /** Whether {@link #remains} is set. The order of a recovery may close the replica before that. */
+    private volatile boolean leftEpoch;
+
     /**
      * Creates the replica; see {@link ReplicatedStore}.
      *
@@ -147,6 +150,10 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
         } catch (IOException | StoreException e) {
             logger.warn("cannot read the log of shard {}", shard(), e);
         }
+        if (retirement() != null) { // It was closed meanwhile, so it may have seemed unreadable.
+            return;
+        }
+        leftEpoch = true;
         logger.warn("closing the replica of shard {}, which is from before the recovery of the shard", shard());
         loop().end(this, ReplicaLoop.Sequel.NONE, ReplicaReport.OUTDATED);
     }
@@ -154,7 +161,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
     @Override
     @Nullable
     Survivor survivor() throws IOException {
-        return isOutdated() && retirement() != null ? remains : super.survivor();
+        return leftEpoch && retirement() != null ? remains : super.survivor();
     }
 
     @Override
