@@ -11,6 +11,7 @@ import dev.varve.protocol.ShardRecovery;
 import dev.varve.protocol.ShardStatus;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -39,7 +40,7 @@ final class RecoverAll {
     /** The children of running splits that get their replica only when their parent is recovered. */
     private final SortedSet<Integer> children = new TreeSet<>();
 
-    /** Why the cluster refuses to recover a group. */
+    /** Why the cluster refuses to recover a group. Servers have no codes for the causes, so their words decide. */
     private final Map<Integer, String> refusals = new TreeMap<>();
 
     /** The groups without a leader at the last look. */
@@ -53,10 +54,10 @@ final class RecoverAll {
     /** Checks the recovery of each group without a leader, and shows the result. Changes nothing. */
     void plan() throws IOException {
         if (shards.rootLacksLeader()) {
-            console.say(RecoverCommand.NEEDS_ADMIN_SECRET);
+            RecoverCommand.announceCheckOfRoot(shards, console);
             planRoot();
         }
-        ShardStatus status = shards.status();
+        ShardStatus status = firstStatus();
         if (status.replicas() == 0) {
             throw new Failure("The cluster has no shards. Nothing was changed.");
         }
@@ -72,6 +73,16 @@ final class RecoverAll {
             }
         }
         show();
+    }
+
+    /** The list needs only the right {@code monitor}. If it is refused, a check names the right for a recovery. */
+    private ShardStatus firstStatus() {
+        try {
+            return shards.status();
+        } catch (Failure e) {
+            var _ = check(ROOT);
+            throw e;
+        }
     }
 
     /** A root that needs no recovery soon has a leader, as after an interrupted recovery. */
@@ -190,27 +201,53 @@ final class RecoverAll {
             recoveries.put(plan.shard(), shards.recover(plan.shard(), plan.from(), true));
             return true;
         } catch (Failure e) {
-            console.say("The recovery of " + name + " has failed. " + e.getMessage());
+            String why = String.valueOf(e.getMessage());
+            if (why.contains("nother request recovers") || why.contains("needs no recovery")) {
+                recoveries.remove(plan.shard());
+                console.say("Skipping " + name + ": another request recovers it, or it has a majority again.");
+            } else {
+                refusals.put(plan.shard(), why);
+                console.say("The recovery of " + name + " has failed. " + why);
+            }
             return false;
         }
     }
 
-    /** Waits until the root and all shards have a leader. Returns false if the time is up. */
+    /** Returns whether no running node has a replica from which a group could be recovered. */
+    private boolean needsBackup(int id) {
+        return refusals.getOrDefault(id, "").contains("restore a backup");
+    }
+
+    /** Waits for the leaders of all groups that can get one. Returns whether the root and all shards have a leader. */
     boolean awaitLeaders() throws IOException {
         try {
             var _ = shards.await("Some shards have no leader", status -> {
                 leaderless = leaderless(status, shards.rootLacksLeader());
-                return leaderless.isEmpty();
+                return leaderless.stream().allMatch(this::needsBackup);
             });
-            return true;
+            return leaderless.isEmpty();
         } catch (Failure e) {
             return false;
         }
     }
 
-    /** Returns the groups without a leader at the last look, as words. */
-    String leaderlessNames() {
-        return leaderless.stream().map(RecoverCommand::name).collect(Collectors.joining(", "));
+    /** Names the groups without a leader at the last look, and their remedies. */
+    String remedies() {
+        Map<Boolean, String> names = leaderless.stream()
+                .collect(Collectors.partitioningBy(
+                        this::needsBackup, Collectors.mapping(RecoverCommand::name, Collectors.joining(", "))));
+        String lost = names.getOrDefault(true, "");
+        String open = names.getOrDefault(false, "");
+        List<String> sentences = new ArrayList<>();
+        if (!lost.isEmpty()) {
+            sentences.add("No running node can recover " + lost + ". Start a node that has the data, or restore a"
+                    + " backup; see docs/operations/restore-shards.md.");
+        }
+        if (!open.isEmpty() || lost.isEmpty()) {
+            sentences.add("No leader is confirmed for " + (open.isEmpty() ? "the recovered groups" : open)
+                    + ". Run the command again for a new plan, or see 'varve doctor'.");
+        }
+        return String.join(" ", sentences);
     }
 
     /** Returns the names of the groups that were recovered. */

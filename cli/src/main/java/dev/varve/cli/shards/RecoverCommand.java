@@ -32,10 +32,6 @@ import picocli.CommandLine.Parameters;
         })
 final class RecoverCommand implements Callable<Integer> {
 
-    /** Without a leader, a node cannot confirm that a user is still an administrator. Its own secret works. */
-    static final String NEEDS_ADMIN_SECRET = "Checking the recovery. While the root has no leader, that needs the"
-            + " node's admin secret: run this on its machine, with VARVE_SECRET=$(tail -1 DATA/admin-secret).";
-
     private final Console console;
 
     @Mixin
@@ -101,8 +97,7 @@ final class RecoverCommand implements Callable<Integer> {
                     : "Recovered " + String.join(", ", groups.recovered()) + ".";
             print(groups, recovered + (complete ? " The root and all shards have a leader." : ""));
             if (!complete) {
-                throw new Failure("No leader is confirmed for " + groups.leaderlessNames()
-                        + ". Run the command again for a new plan, or see 'varve doctor'.");
+                throw new Failure(groups.remedies());
             }
             return ExitCode.OK;
         }
@@ -133,12 +128,21 @@ final class RecoverCommand implements Callable<Integer> {
 
     private ShardRecovery check(ShardClient shards, int id, String node) {
         if (id == 0) {
-            console.say(NEEDS_ADMIN_SECRET);
+            announceCheckOfRoot(shards, console);
         } else if (shards.rootLacksLeader()) {
             throw new Failure("The root has no leader, so shard " + id + " cannot be recovered yet. Start most of the"
                     + " root's voters, or recover it first with 'varve shards recover 0'. Nothing was changed.");
         }
         return shards.recover(id, node, false);
+    }
+
+    /** Without a leader, a node cannot confirm that a user is still an administrator. Its own secret works. */
+    static void announceCheckOfRoot(ShardClient shards, Console console) {
+        console.say(
+                shards.hasAdminSecret()
+                        ? "Checking the recovery."
+                        : "Checking the recovery. While the root has no leader, that needs the node's admin secret: run"
+                                + " this on its machine, with VARVE_SECRET=$(tail -1 DATA/admin-secret).");
     }
 
     static String name(int shard) {

@@ -20,6 +20,7 @@ import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardRecovery;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShownKey;
+import dev.varve.protocol.UserStatus;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
@@ -95,6 +96,12 @@ public final class ShardClient {
     boolean rootLacksLeader() {
         VarveClient.Page page = client.page(Routes.CLUSTER);
         return page.status() == OK && ClusterStatus.parse(page.text()).leader() == null;
+    }
+
+    /** Returns whether the node takes the secret in use for its own admin secret. */
+    boolean hasAdminSecret() {
+        VarveClient.Page page = client.page("/v1/whoami");
+        return page.status() == OK && UserStatus.parse(page.text()).name().equals("@admin-secret");
     }
 
     Result enable(int replicas, boolean paused) throws IOException {

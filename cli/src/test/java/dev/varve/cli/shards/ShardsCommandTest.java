@@ -23,6 +23,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -50,6 +51,8 @@ class ShardsCommandTest {
     private final Queue<ShardStatus> lists = new ConcurrentLinkedQueue<>();
 
     private volatile @Nullable String rootLeader = "a";
+    private volatile String user = "anonymous";
+    private volatile int readStatus = 200;
     private volatile int changeStatus = 200;
     private volatile String changeAnswer = "";
 
@@ -71,7 +74,11 @@ class ShardsCommandTest {
     private void answer(HttpExchange exchange) throws IOException {
         boolean reads = exchange.getRequestMethod().equals("GET");
         String text = changeAnswer;
-        if (exchange.getRequestURI().getPath().equals("/v1/cluster")) {
+        if (reads && readStatus != 200) {
+            text = "{\"code\":\"forbidden\",\"detail\":\"It needs the right monitor.\"}";
+        } else if (exchange.getRequestURI().getPath().equals("/v1/whoami")) {
+            text = "{\"name\":\"" + user + "\",\"rights\":[]}";
+        } else if (exchange.getRequestURI().getPath().equals("/v1/cluster")) {
             text = new ClusterStatus("c1", "a", rootLeader, 1, null, null, List.of(), List.of(), true).toJson();
         } else if (reads) {
             text = (lists.size() > 1 ? lists.remove() : lists.element()).toJson();
@@ -83,7 +90,7 @@ class ShardsCommandTest {
                     : byQuery.apply(exchange.getRequestURI().getQuery());
         }
         byte[] body = text.getBytes(UTF_8);
-        exchange.sendResponseHeaders(reads ? 200 : changeStatus, body.length == 0 ? -1 : body.length);
+        exchange.sendResponseHeaders(reads ? readStatus : changeStatus, body.length == 0 ? -1 : body.length);
         exchange.getResponseBody().write(body);
         exchange.close();
     }
@@ -261,10 +268,28 @@ class ShardsCommandTest {
         assertThat(shell.run("shards", "recover", "0", "--from", "c", "--dry-run"))
                 .isZero();
         assertThat(shell.err()).contains("admin-secret");
+
+        user = "@admin-secret";
+        loseMajorities(List.of(), List.of(1), _ -> false);
+        assertThat(shell.run("shards", "recover", "--all", "--dry-run")).isZero();
+        assertThat(shell.err()).doesNotContain("admin");
     }
 
-    private static final String REFUSAL =
-            "{\"code\":\"invalid-argument\",\"title\":\"Refused\",\"detail\":\"No usable replica.\"}";
+    @Test
+    void aUserWhoMayNotEvenListTheShardsIsToldTheRightForARecovery() {
+        readStatus = 403;
+        changeStatus = 403;
+        changeAnswer = "{\"code\":\"forbidden\",\"detail\":\"It needs the right admin.\"}";
+        assertThat(shell.run("shards", "recover", "--all", "--dry-run")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("right admin").doesNotContain("monitor");
+        assertThat(confirmed()).isEmpty();
+    }
+
+    private static String refusal(String detail) {
+        return "{\"code\":\"invalid-argument\",\"title\":\"Refused\",\"detail\":\"" + detail + "\"}";
+    }
+
+    private volatile String refusal = refusal("No usable replica.");
 
     /** Shard 1 survives on d, the others on c. A shard has its leader after its recovery. */
     private void loseMajorities(List<ShardJob> jobs, List<Integer> listed, IntPredicate isRefused) {
@@ -284,7 +309,7 @@ class ShardsCommandTest {
             boolean confirmed = query.contains("confirm");
             changeStatus = isRefused.test(id) ? 400 : 200;
             if (changeStatus == 400) {
-                return REFUSAL;
+                return refusal;
             } else if (confirmed && id == 0) {
                 rootLeader = "c";
             } else if (confirmed) {
@@ -340,6 +365,39 @@ class ShardsCommandTest {
         refuses.set(false);
         assertThat(shell.run("shards", "recover", "--all", "--yes")).isZero();
         assertThat(confirmed()).containsExactly("shard=2&from=c", "shard=1&from=d");
+    }
+
+    @Test
+    void aShardThatOnlyABackupCanBringBackIsNotWaitedFor() {
+        refusal = refusal("No node that answers has a usable replica. Start a node that has one, or restore a backup.");
+        loseMajorities(List.of(), List.of(1, 2), id -> id == 1);
+        assertThat(shell.run("shards", "recover", "--all", "--yes", "--timeout=1h"))
+                .isEqualTo(ExitCode.FAILED);
+        assertThat(shell.out()).isEqualTo("Recovered shard 2.\n");
+        assertThat(shell.err())
+                .contains("No running node can recover shard 1.", "restore-shards.md")
+                .doesNotContain("again");
+    }
+
+    @Test
+    void aShardThatAnotherRequestRecoversIsSkippedAndHasNotFailed() {
+        for (String detail : List.of(
+                "Another request recovers shard 1 from node 'd'; nothing was changed.",
+                "Most voters of shard 1 run, so it needs no recovery; nothing was changed.")) {
+            loseMajorities(List.of(), List.of(1, 2), _ -> false);
+            UnaryOperator<String> recovering = Objects.requireNonNull(answers);
+            answers = query -> {
+                String answer = recovering.apply(query);
+                changeStatus = query.startsWith("shard=1&from") ? 400 : 200;
+                return changeStatus == 400 ? refusal(detail) : answer;
+            };
+            assertThat(shell.run("shards", "recover", "--all", "--yes", "-o", "json"))
+                    .isZero();
+            assertThat(shell.err())
+                    .contains("Skipping shard 1: another request")
+                    .doesNotContain("failed");
+            assertThat(shell.out()).contains("\"shard\":2", "\"leaderless\":[]").doesNotContain("\"recovered\":false");
+        }
     }
 
     @Test
