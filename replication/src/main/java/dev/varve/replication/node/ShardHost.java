@@ -185,7 +185,7 @@ public final class ShardHost {
         places.catalogue = catalogue;
     }
 
-    /** Sets the supplier for {@link #knowsLeader}, and the same test for one shard. Neither may block. */
+    /** Sets the supplier for {@link #knowsLeader()}, and the same test for one shard. Neither may block. */
     public void findLeadersBy(BooleanSupplier ofAnyShard, IntPredicate ofShard) {
         knowsLeader = ofAnyShard;
         hasLeader = ofShard;
@@ -194,6 +194,11 @@ public final class ShardHost {
     /** Returns whether this node knows the leader of some shard. It then serves clients while the root has none. */
     public boolean knowsLeader() {
         return knowsLeader.getAsBoolean();
+    }
+
+    /** Returns whether this node knows the leader of one shard. */
+    public boolean knowsLeader(int shard) {
+        return hasLeader.test(shard);
     }
 
     /** Keeps an object of a higher module for the life of the node, so that any code with the node can find it. */

@@ -45,6 +45,9 @@ public final class UserSpread {
     /** For each shard that lacks the leader's revision, the number of looks that have found that. */
     private final Map<Integer, Integer> looks = new ConcurrentHashMap<>();
 
+    /** The shards for which a wait has failed, until they have the leader's revision. */
+    private final Set<Integer> missed = ConcurrentHashMap.newKeySet();
+
     /** The questions without an answer. A silent node delays no question to another one. */
     private final Set<Question> open = ConcurrentHashMap.newKeySet();
 
@@ -111,6 +114,11 @@ public final class UserSpread {
                 .toList();
     }
 
+    /** Returns whether this leader has waited for a shard in vain. Another overdue shard may have the users. */
+    public boolean hasMissed(int shard) {
+        return missed.contains(shard);
+    }
+
     private void await(
             Supplier<List<Integer>> shards, long wanted, long timeoutMillis, Consumer<List<Integer>> callback) {
         Waiter waiter = new Waiter(shards, wanted, new CompletableFuture<>());
@@ -118,6 +126,7 @@ public final class UserSpread {
         var _ = waiter.done.orTimeout(timeoutMillis, TimeUnit.MILLISECONDS).whenComplete((_, _) -> {
             waiters.remove(waiter);
             List<Integer> lacking = lacking(shards.get(), wanted);
+            missed.addAll(lacking);
             // While its parent lacks the row, it is unknown whether a child exists.
             callback.accept(lacking.stream()
                     .filter(shard -> !lacking.contains(places.splittingParent(shard)))
@@ -130,6 +139,7 @@ public final class UserSpread {
         long wanted = revision.getAsLong();
         List<Integer> lacking = lacking(shards(), wanted);
         looks.keySet().retainAll(lacking);
+        missed.retainAll(lacking);
         lacking.forEach(shard -> looks.merge(shard, 1, (before, one) -> Math.min(OVERDUE_LOOKS, before + one)));
         ask(lacking, wanted);
         waiters.forEach(this::serve);

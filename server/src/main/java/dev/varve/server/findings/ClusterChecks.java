@@ -47,7 +47,10 @@ public final class ClusterChecks {
                                     ? "All nodes run. Check the network"
                                     : "Start the missing nodes, or repair the network")
                             + " between their --raft addresses. A majority of the"
-                            + " voters must be connected. 'varve cluster status' shows them."));
+                            + " voters must be connected. 'varve cluster status' shows them."
+                            + (status.sharded()
+                                    ? " If most voters are lost for good, see 'varve help shards recover'."
+                                    : "")));
         }
         status.members().forEach(member -> found.addAll(member(member, status, overdueIndex)));
         if (!status.sharded()) { // A fourth node holds shards, and the balancer chooses the voters.

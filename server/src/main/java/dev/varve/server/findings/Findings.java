@@ -301,7 +301,9 @@ public final class Findings {
         ShardHost host = served.shards();
         if (host != null) {
             found.addAll(ShardChecks.prepared(node, host.oldestPrepared()));
-            found.addAll(ShardChecks.users(shardsWithoutUsers(host)));
+            found.addAll(ShardChecks.users(
+                    shardsWithoutUsers(host),
+                    shard -> host.knowsLeader(shard) || host.userSpread().hasMissed(shard)));
         }
         found.addAll(exposure.check(node, anonymousHasRights()));
         long fileBytes =

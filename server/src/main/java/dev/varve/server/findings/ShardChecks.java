@@ -24,6 +24,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -149,7 +150,16 @@ final class ShardChecks {
                         ? ""
                         : " " + String.join(", ", empty) + (empty.size() == 1 ? " runs" : " run")
                                 + " without the data.");
-        if (2 * empty.size() >= voters.size()) {
+        if (silent.size() + empty.size() == shard.replicas().size()) {
+            return List.of(
+                    cause,
+                    "No node that answers has a replica, so there is nothing to recover from. "
+                            + (silent.isEmpty()
+                                    ? "Put back an old disk."
+                                    : "Start " + String.join(", ", silent) + ", or repair the network there.")
+                            + " If all replicas are lost for good, restore a backup; see"
+                            + " docs/operations/restore-shards.md.");
+        } else if (2 * empty.size() >= voters.size()) {
             return List.of(
                     cause,
                     "Too few replicas remain for an election, and only a leader can send the data again. Put back the"
@@ -311,8 +321,21 @@ final class ShardChecks {
 
     // ---- Users ----
 
-    /** @param lacking the shards that have not confirmed the users to the leader of the root */
-    static List<Finding> users(List<Integer> lacking) {
+    /**
+     * A new leader of the root does not know which shards have confirmed the users to its predecessor.
+     *
+     * @param unconfirmed the shards that have not confirmed the users to the present leader of the root
+     * @param lacks returns whether such a shard has a leader, or a change has failed because of that shard
+     */
+    static List<Finding> users(List<Integer> unconfirmed, Predicate<Integer> lacks) {
+        return Stream.of(
+                        usersLacking(unconfirmed.stream().filter(lacks).toList()),
+                        usersUnknown(unconfirmed.stream().filter(lacks.negate()).toList()))
+                .flatMap(List::stream)
+                .toList();
+    }
+
+    private static List<Finding> usersLacking(List<Integer> lacking) {
         if (lacking.isEmpty()) {
             return List.of();
         }
@@ -326,6 +349,19 @@ final class ShardChecks {
                 "Start the nodes of each shard, or repair their network to the leader of the cluster; 'varve shards"
                         + " list' shows them. A shard then gets the change by itself. To lock a user out before that,"
                         + " stop the nodes that are cut off."));
+    }
+
+    private static List<Finding> usersUnknown(List<Integer> unknown) {
+        if (unknown.isEmpty()) {
+            return List.of();
+        }
+        return List.of(new Finding(
+                "shard-users-unchecked",
+                NOTE,
+                null,
+                Words.shards(unknown) + " cannot be asked for the last change of users without a leader. If that change"
+                        + " succeeded, every shard has it.",
+                "If it failed, a removed user or secret may still work on nodes that are cut off. Stop these nodes."));
     }
 
     // ---- Prepared rows ----

@@ -272,6 +272,12 @@ class ChecksTest {
     }
 
     @Test
+    void aRootWithoutALeaderCanBeRecovered() {
+        ClusterStatus status = new ClusterStatus("kv", "a", null, 1, null, null, List.of(), List.of(), true);
+        assertThat(ClusterChecks.check(status, 0, NOW).getFirst().remedy()).contains("varve help shards recover");
+    }
+
+    @Test
     void eachMemberHasAtMostOneFinding() {
         assertThat(withThird(voter("c"))).isEmpty();
         assertThat(cluster(null, voter("a"), voter("b"), voter("c"))).containsExactly("error no-leader");

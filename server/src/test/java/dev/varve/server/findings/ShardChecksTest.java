@@ -161,6 +161,24 @@ class ShardChecksTest {
     }
 
     @Test
+    void aShardWithoutAnyReplicaNeedsItsNodesOrABackup() {
+        shard("a:silent", "b:missing", "c:missing");
+        assertThat(text()).contains("Start a, or repair", "restore a backup").doesNotContain("shards recover");
+
+        shards.clear();
+        shard("a:missing");
+        assertThat(text()).contains("old disk", "restore a backup").doesNotContain("shards recover");
+    }
+
+    @Test
+    void aShardThatANewLeaderOfTheRootCannotAskIsNotSaidToLackTheUsers() {
+        List<Finding> found = ShardChecks.users(List.of(1, 2), shard -> shard == 1);
+        assertThat(ChecksTest.found(found)).containsExactly("error shard-users", "note shard-users-unchecked");
+        assertThat(found.getFirst().message()).startsWith("Shard 1 has not confirmed");
+        assertThat(found.getLast().message()).startsWith("Shard 2 cannot be asked");
+    }
+
+    @Test
     void noReplacementIsAnnouncedThatCannotHappen() {
         balancer = new ShardStatus.Balancer(false, GIB, GIB, 600, 600, 0, List.of());
         shard("a:leader", "b", "c:silent");
@@ -180,10 +198,10 @@ class ShardChecksTest {
 
     @Test
     void shardsThatLackAChangeOfUsersAreNamed() {
-        List<Finding> found = ShardChecks.users(List.of(2, 4));
+        List<Finding> found = ShardChecks.users(List.of(2, 4), _ -> true);
         assertThat(found).map(Finding::id).containsExactly("shard-users");
         assertThat(found.getFirst().message()).contains("Shards 2 and 4 have not confirmed");
-        assertThat(ShardChecks.users(List.of())).isEmpty();
+        assertThat(ShardChecks.users(List.of(), _ -> true)).isEmpty();
     }
 
     @Test
