@@ -47,6 +47,7 @@ final class JobDesk {
     private final Environment environment;
     private final Ticker ticker;
     private final JobListener listener;
+    private final Lookout lookout;
     private final NodeCalls calls;
     private final Survey survey;
     final Recovery recovery;
@@ -73,6 +74,7 @@ final class JobDesk {
         this.environment = environment;
         this.ticker = environment.ticker();
         this.listener = listener;
+        this.lookout = new Lookout(host.node(), listener);
         this.calls = new NodeCalls(host, blocking);
         this.survey = new Survey(host, keeper, calls, environment, zone, () -> jobs);
         this.recovery = new Recovery(host, keeper, environment, calls, survey, this);
@@ -90,7 +92,7 @@ final class JobDesk {
             public void started(ShardReplica replica) {
                 if (replica.shard() == Descriptor.ROOT) {
                     jobs = new ShardJobs(
-                            host, replica, keeper, survey, calls, ticker, JobDesk.this::checkRights, listener);
+                            host, replica, keeper, survey, calls, ticker, JobDesk.this::checkRights, listener, lookout);
                     catalogueChanged();
                 }
             }

@@ -4,7 +4,7 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.sharding.catalogue.Catalogue;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -17,8 +17,8 @@ import java.util.stream.Stream;
 
 /**
  * Finds the outages of shards and the ends of drains in the surveys of one node. The root's leader reports them. While
- * the root has none, the first node by name does. The node that reports an outage also reports its end. Shards with the
- * same fate share a report. Not thread-safe.
+ * the root has none, the node with the newest catalogue does. The node that reports an outage also reports its end, so
+ * a lookout outlives the replicas of the root. Shards with the same fate share a report. Thread-safe.
  */
 final class Lookout {
 
@@ -44,20 +44,24 @@ final class Lookout {
     }
 
     /** Returns whether the end of an outage has yet to be reported. */
-    boolean awaitsEnd() {
+    synchronized boolean awaitsEnd() {
         return !reported.isEmpty();
     }
 
     /** Called instead of {@link #look} while another node is in charge. */
-    void rest() {
-        sinceNanos.clear();
+    synchronized void rest() {
+        sinceNanos.keySet().retainAll(reported);
         inUse = Set.of();
     }
 
-    void look(Catalogue catalogue, Picture picture, long nowNanos) {
+    /**
+     * Compares a survey with the earlier ones.
+     *
+     * @param caughtUp false until the node has caught up with a leader of the root. Its catalogue may be of any age
+     */
+    synchronized void look(Catalogue catalogue, Picture picture, boolean caughtUp, long nowNanos) {
         NodeReport.Replica root = picture.leader(Descriptor.ROOT);
-        boolean inCharge =
-                node.equals(root == null ? Collections.min(picture.reports().keySet()) : root.node());
+        boolean inCharge = root == null ? caughtUp && hasNewestCatalogue(picture) : node.equals(root.node());
         ShardList list = ShardList.of(catalogue, picture);
         lookAtShards(list, inCharge, nowNanos);
         Set<String> before = inUse;
@@ -68,6 +72,17 @@ final class Lookout {
         catalogue.drained().stream()
                 .filter(each -> inCharge && before.contains(each) && !inUse.contains(each))
                 .forEach(listener::drained);
+    }
+
+    /** Of several such nodes, the first by name counts. */
+    private boolean hasNewestCatalogue(Picture picture) {
+        return picture.replicas(Descriptor.ROOT).stream()
+                .filter(NodeReport.Replica::runs)
+                .min(Comparator.comparingLong(
+                                (NodeReport.Replica each) -> -each.report().appliedIndex())
+                        .thenComparing(NodeReport.Replica::node))
+                .filter(newest -> newest.node().equals(node))
+                .isPresent();
     }
 
     private void lookAtShards(ShardList list, boolean inCharge, long nowNanos) {

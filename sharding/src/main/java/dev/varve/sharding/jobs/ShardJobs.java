@@ -71,6 +71,7 @@ final class ShardJobs {
     private final Ticker ticker;
     private final Consumer<Request> rights;
     private final JobListener listener;
+    private final Lookout lookout;
     private final OwnedThread thread = new OwnedThread("varve-shard-jobs", this::run);
     private final Map<Long, String> waits = new ConcurrentHashMap<>();
 
@@ -85,7 +86,6 @@ final class ShardJobs {
 
     // The following fields belong to the thread.
     private final Map<Integer, Work> work = new HashMap<>();
-    private final Lookout lookout;
     private long lookedNanos;
     private long term;
     private long pauseNanos;
@@ -162,7 +162,8 @@ final class ShardJobs {
             NodeCalls calls,
             Ticker ticker,
             Consumer<Request> rights,
-            JobListener listener) {
+            JobListener listener,
+            Lookout lookout) {
         this.host = host;
         this.root = root;
         this.keeper = keeper;
@@ -171,7 +172,7 @@ final class ShardJobs {
         this.ticker = ticker;
         this.rights = rights;
         this.listener = listener;
-        this.lookout = new Lookout(host.node(), listener);
+        this.lookout = lookout;
         this.lookedNanos = ticker.nanos();
     }
 
@@ -298,8 +299,9 @@ final class ShardJobs {
         if (keeper.catalogue().isEnabled() && ticker.nanos() - lookedNanos >= PAUSE_NANOS_IDLE) {
             lookedNanos = ticker.nanos();
             try {
+                boolean caughtUp = host.hasTime(); // First, so that the picture has the present members.
                 Picture taken = picture.get();
-                lookout.look(keeper.catalogue(), taken, ticker.nanos());
+                lookout.look(keeper.catalogue(), taken, caughtUp, ticker.nanos());
             } catch (RuntimeException e) {
                 logger.debug("cannot look for outages of shards", NodeCalls.reason(e));
             }

@@ -15,6 +15,7 @@ class LookoutTest implements JobListener {
     private final Scene scene = Scene.sharded();
     private final List<String> told = new ArrayList<>();
     private Lookout lookout = new Lookout("a", this);
+    private boolean caughtUp = true;
 
     @Override
     public void ended(Job job) {}
@@ -36,7 +37,7 @@ class LookoutTest implements JobListener {
 
     private void lookAt(int... seconds) {
         for (int second : seconds) {
-            lookout.look(scene.catalogue, scene.picture(), TimeUnit.SECONDS.toNanos(second));
+            lookout.look(scene.catalogue, scene.picture(), caughtUp, TimeUnit.SECONDS.toNanos(second));
         }
     }
 
@@ -73,6 +74,26 @@ class LookoutTest implements JobListener {
         scene.silent.clear();
         lookAt(9);
         assertThat(told).containsExactly("[1] down for 5: a and b and c do not answer", "[1] up after 9");
+    }
+
+    @Test
+    void aNodeWhoseCatalogueMayBeOldLeavesAnOutageToTheOthers() {
+        scene.silent.addAll(List.of("a", "b", "c"));
+        lookout = new Lookout("d", this);
+        caughtUp = false;
+        lookAt(0, 5);
+        caughtUp = true;
+        scene.replica("d", 0).upToDate = false;
+        lookAt(6, 10);
+        assertThat(told).isEmpty();
+
+        lookout = new Lookout("e", this);
+        lookAt(0, 5);
+        caughtUp = false;
+        lookout.rest();
+        scene.silent.clear();
+        lookAt(43);
+        assertThat(told).containsExactly("[1] down for 5: a and b and c do not answer", "[1] up after 43");
     }
 
     @Test

@@ -12,6 +12,7 @@ import dev.varve.commands.shards.PreparedRow;
 import dev.varve.commands.shards.Slice;
 import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.node.ReplicaReport;
+import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
@@ -116,6 +117,49 @@ class RecoveryTest {
         cluster.verify();
         assertThat(cluster.catalogue().listed()).map(Catalogue.Listed::epoch).containsExactly(1, 1);
         assertThat(replica(lost.getFirst(), 1).store().get(bytes("lost"))).isNull();
+    }
+
+    @Test
+    void aSurvivorThatIsBeingReopenedIsNotTakenForLost() {
+        String survivor = holders.getLast();
+        cutPower(holders.subList(0, 2));
+        ShardHost host = cluster.node(survivor).shards();
+        CompletableFuture<Boolean> seemsLost = new CompletableFuture<>();
+        host.listen(new ShardHost.Listener() {
+            @Override
+            public void started(ShardReplica replica) {}
+
+            @Override
+            public void ended(ShardReplica replica) {
+                if (replica.shard() == 1 && host.epoch(1) == 1) {
+                    try {
+                        seemsLost.complete(host.survivor(1) == null);
+                    } catch (IOException | StoreException e) {
+                        seemsLost.complete(e instanceof IOException);
+                    }
+                }
+            }
+        });
+        cluster.until("the root has a leader", host::hasTime);
+
+        assertThat(recover(survivor, 1, survivor).join().epoch()).isEqualTo(1);
+
+        assertThat(seemsLost.getNow(false)).isFalse();
+    }
+
+    @Test
+    void anOutageThatOutlastsARecoveryOfTheRootHasOneStartAndOneEnd() {
+        String survivor = holders.getLast();
+        cutPower(cluster.names.stream().filter(name -> !name.equals(survivor)).toList());
+        cluster.until("the outage is reported", () -> cluster.outages.contains(survivor + " down [1]"));
+
+        assertThat(recover(survivor, 0, survivor).join().epoch()).isEqualTo(1);
+        assertThat(recover(survivor, 1, survivor).join().epoch()).isEqualTo(1);
+
+        cluster.until("its end is reported", () -> cluster.outages.contains(survivor + " up [1]"));
+        assertThat(cluster.outages)
+                .filteredOn(report -> report.startsWith(survivor))
+                .containsExactly(survivor + " down [1]", survivor + " up [1]");
     }
 
     /** The attempt is of a term of the home that the survivor has never seen. */

@@ -40,6 +40,7 @@ import java.lang.reflect.Proxy;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Collection;
 import java.util.List;
@@ -93,6 +94,9 @@ final class SimulatedCluster implements AutoCloseable {
     /** Runs before each call of a disk, with the name of its node. */
     volatile BiConsumer<String, IoCall> beforeCall = (_, _) -> {};
 
+    /** The starts and ends of outages that the nodes have reported, such as {@code a down [1]}. */
+    final List<String> outages = new CopyOnWriteArrayList<>();
+
     /** Runs when the catalogue of a node changes. */
     volatile Consumer<Catalogue> onChange = _ -> {};
 
@@ -144,6 +148,25 @@ final class SimulatedCluster implements AutoCloseable {
                 .join();
     }
 
+    private JobListener listener(String name) {
+        return new JobListener() {
+            @Override
+            public void ended(Job job) {
+                ended.add(job);
+            }
+
+            @Override
+            public void leaderless(List<Integer> shards, Duration time, String cause) {
+                outages.add(name + " down " + shards);
+            }
+
+            @Override
+            public void led(List<Integer> shards, Duration time) {
+                outages.add(name + " up " + shards);
+            }
+        };
+    }
+
     private ClusterNode create(String name) {
         NodeProfile profile = new NodeProfile(maxLevels.getOrDefault(name, ClusterLevel.HIGHEST), List::of, decoder);
         ClusterOptions options = new ClusterOptions(
@@ -164,7 +187,7 @@ final class SimulatedCluster implements AutoCloseable {
                 failingAfterCrash(FileSystem.class, disk(name)), Ticker.system(), InstantSource.system(), new Random());
         try {
             return new ClusterNode(options, DATA, SIZES, environment, threads, _ -> {}, host -> {
-                Shards shards = Shards.install(host, environment, threads, ended::add);
+                Shards shards = Shards.install(host, environment, threads, listener(name));
                 shards.onChange(() -> onChange.accept(shards.map().catalogue()));
             });
         } catch (IOException e) {
