@@ -25,6 +25,8 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -258,6 +260,10 @@ abstract sealed class UserTask implements Callable<Integer> {
             })
     static final class Add extends OfOne {
 
+        /** Its group has the sentences about the shards that lack the last change. */
+        private static final Pattern EXISTED = Pattern.compile(
+                "This request changed nothing \\(user '[^']*' exists[^)]*\\), but (.*?)( See the current state.*)?$");
+
         @Mixin
         private RightOptions rights = new RightOptions();
 
@@ -275,22 +281,30 @@ abstract sealed class UserTask implements Callable<Integer> {
                             VarveClient.ABSENT,
                             user(false, rights.rights()).toJson());
                 } catch (OutcomeUnknownException e) {
-                    throw new Failure(
-                            Printable.line(ErrorMessage.of(e))
-                                    + " No secret was created. If the user exists, 'varve user secret " + name
-                                    + "' prints one.",
-                            e);
+                    requireSaved(e);
                 } catch (RefusedException e) {
-                    throw e.status() != PRECONDITION_FAILED
-                            ? e
-                            : new Failure(
-                                    "The user '" + name
-                                            + "' exists already. Change it with 'varve user grant' and 'varve"
-                                            + " user revoke'.",
-                                    e);
+                    throw e.status() != PRECONDITION_FAILED ? e : new Failure(exists(), e);
                 }
                 return newSecret(client, name, null);
             }));
+        }
+
+        private String exists() {
+            return "The user '" + name + "' exists already. Change it with 'varve user grant' and 'varve user revoke'.";
+        }
+
+        /** While a shard lacks a change, only the words of the failure tell whether this request has made the user. */
+        private void requireSaved(OutcomeUnknownException failure) {
+            String words = Printable.line(ErrorMessage.of(failure));
+            Matcher existed = EXISTED.matcher(words);
+            if (existed.lookingAt()) {
+                throw new Failure(exists() + " Note that " + existed.group(1), failure);
+            } else if (!words.startsWith("The change is saved, but ")) {
+                throw new Failure(
+                        words + " No secret was created. If the user exists, 'varve user secret " + name
+                                + "' prints one.",
+                        failure);
+            }
         }
     }
 

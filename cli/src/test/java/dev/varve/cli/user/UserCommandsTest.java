@@ -45,6 +45,8 @@ class UserCommandsTest {
     /** Whether a shard lacks the changes. */
     private boolean unconfirmed;
 
+    private String unconfirmedPut = "Shard 3 lacks it.";
+
     @TempDir
     private Path directory;
 
@@ -80,7 +82,7 @@ class UserCommandsTest {
         } else if (unconfirmed && path.contains("/secrets")) {
             answer(exchange, 202, "{\"id\":\"1\",\"secret\":\"vrv_1_new\",\"warning\":\"Shard 3 lacks it.\"}");
         } else if (unconfirmed && exchange.getRequestMethod().equals("PUT")) {
-            answer(exchange, 504, "{\"code\":\"outcome-unknown\",\"detail\":\"Shard 3 lacks it.\"}");
+            answer(exchange, 504, "{\"code\":\"outcome-unknown\",\"detail\":\"" + unconfirmedPut + "\"}");
         } else if (path.contains("/secrets")) {
             answer(
                     exchange,
@@ -162,6 +164,23 @@ class UserCommandsTest {
         assertThat(refused("user", "revoke", "app", "--admin"))
                 .as("a right that an earlier command may have taken")
                 .contains("Shard 3 lacks it");
+    }
+
+    @Test
+    void aUserThatIsSavedGetsItsSecretAlthoughAShardLacksItButOneThatExistedGetsNone() {
+        unconfirmed = true;
+        unconfirmedPut = "The change is saved, but shard 3 has not confirmed it.";
+        assertThat(shell.run("user", "add", "ann", "--url", url())).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.out()).isEqualTo("vrv_1_new\n");
+        assertThat(shell.err()).contains("Keep the printed secret. Shard 3 lacks it.");
+
+        unconfirmedPut =
+                "This request changed nothing (user 'ann' exists, and was changed since it was read), but shard"
+                        + " 3 has not confirmed the last change. See the current state in /v1/users. It is safe to repeat.";
+        assertThat(refused("user", "add", "ann"))
+                .contains("The user 'ann' exists already", "shard 3 has not confirmed the last change.")
+                .doesNotContain("since it was read", "It is safe");
+        assertThat(shell.out()).isEmpty();
     }
 
     @Test

@@ -79,7 +79,10 @@ export async function addUser() {
     async run({ call }) {
       const wanted = name.value;
       if (created !== wanted) { // Otherwise only the secret has failed.
-        await json(call).catch((error) => { throw error.status === 412 ? new Error('This user exists.') : error; });
+        await json(call).catch((error) => {
+          if (error.message.startsWith('The change is saved, but ')) return; // The secret then has the warning.
+          throw error.status === 412 ? new Error('This user exists.') : error;
+        });
       }
       created = wanted;
       ({ secret, warning = '' } = await json({ method: 'POST', path: `${call.path}/secrets` }));
