@@ -33,7 +33,7 @@ function report(error) {
 // Repeats a write that an election has failed, as an application would.
 function repeated(write) {
     return until('a write succeeds', () => write().catch((error) => {
-        if (!/^(UNKNOWN|LOADING) /.test(error.message)) {
+        if (!/^(UNKNOWN|LOADING|REFUSED) /.test(error.message)) {
             throw error;
         }
         report(error);

@@ -44,7 +44,7 @@ final class QuotaClient implements AutoCloseable {
 
     /** Returns whether a reply only says that a cluster was not available. */
     static boolean isOutage(String reply) {
-        return reply.startsWith("-LOADING") || reply.startsWith("-UNKNOWN");
+        return reply.startsWith("-LOADING") || reply.startsWith("-REFUSED") || reply.startsWith("-UNKNOWN");
     }
 
     Answer http(String line, String body, String... headers) {

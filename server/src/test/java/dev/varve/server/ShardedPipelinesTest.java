@@ -15,11 +15,13 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -51,11 +53,51 @@ class ShardedPipelinesTest {
                     "the shard has no leader",
                     () -> cluster.shards("a").router().leader(lost) == null);
 
-            check(client, 6, key -> List.of("SET", key, "1"), "+OK");
-            check(client, COMMANDS, key -> List.of("SET", key, "1"), "+OK");
-            check(client, COMMANDS, key -> List.of("GET", key), "$1 1");
-            check(client, 30, key -> List.of("MSET", "z", "2", key, "2"), "+OK");
+            check(client, 6, key -> List.of("SET", key, "1"), "+OK", "-REFUSED");
+            check(client, COMMANDS, key -> List.of("SET", key, "1"), "+OK", "-REFUSED");
+            // On a slow machine, the first error is sent before the last command is read.
+            check(client, COMMANDS, key -> List.of("GET", key), "$1 1", "-(LOADING|REFUSED)");
+            check(client, 30, key -> List.of("MSET", "z", "2", key, "2"), "+OK", "-REFUSED");
         }
+    }
+
+    /** A client sends the whole pipeline again after LOADING, or if a reply takes some seconds. */
+    @Test
+    @Timeout(180)
+    void clientsAreAskedToRepeatOnlyAPipelineThatHasWrittenNothing(@TempDir Path directory) throws IOException {
+        Timeouts timeouts = Timeouts.defaults().withRequest(Duration.ofHours(1));
+        try (ShardedCluster cluster =
+                        new ShardedCluster(directory, 3, options -> options.timeouts(timeouts)).startSharded("g", "p");
+                RedisSocket client = cluster.redis("a")) {
+            ShardedCluster.until("a write works", () -> works(client, "a"));
+            for (String key : List.of("h", "q")) {
+                int lost = cluster.shardOf(key);
+                List.of("b", "c").forEach(node -> transport(cluster, node, lost).close());
+                ShardedCluster.until(
+                        "the shard has no leader",
+                        () -> cluster.shards("a").router().leader(lost) == null);
+            }
+
+            assertThat(codes(client, "INCR h", "INCR a")).containsExactly("-REFUSED", ":1");
+            assertThat(codes(client, "INCR a", "GET h", "INCR a")).containsExactly(":2", "-REFUSED", ":3");
+            assertThat(codes(client, "INCR h")).containsExactly("-LOADING");
+            assertThat(codes(client, "MULTI", "INCR a", "INCR h", "EXEC")).endsWith("-LOADING");
+            assertThat(codes(client, "INCR h", "GET h", "INCR q")).containsOnly("-LOADING");
+            assertThat(codes(client, Collections.nCopies(600, "INCR h").toArray(String[]::new)))
+                    .containsOnly("-LOADING");
+            assertThat(client.call("GET", "a")).isEqualTo("$1 3");
+        }
+    }
+
+    /** Sends commands at once, and returns the first word of each reply. */
+    private static List<String> codes(RedisSocket client, String... commands) throws IOException {
+        client.sendAll(
+                Stream.of(commands).map(each -> List.of(each.split(" ", -1))).toList());
+        List<String> codes = new ArrayList<>();
+        while (codes.size() < commands.length) {
+            codes.add(client.reply().split(" ", -1)[0]);
+        }
+        return codes;
     }
 
     /** A client without a reply may have left by then, and may have sent the write again. */
@@ -144,7 +186,8 @@ class ShardedPipelinesTest {
         return locked.join();
     }
 
-    private static void check(RedisSocket client, int count, Function<String, List<String>> command, String reply)
+    private static void check(
+            RedisSocket client, int count, Function<String, List<String>> command, String reply, String error)
             throws IOException {
         List<String> keys = IntStream.range(0, count)
                 .mapToObj(i -> "ahq".charAt(i % 3) + "/" + i)
@@ -153,7 +196,7 @@ class ShardedPipelinesTest {
         for (String key : keys) {
             assertThat(client.reply())
                     .as("%s", command.apply(key))
-                    .startsWith(key.startsWith("h") ? "-LOADING" : reply);
+                    .matches(key.startsWith("h") ? error + " .*" : Pattern.quote(reply));
         }
     }
 }

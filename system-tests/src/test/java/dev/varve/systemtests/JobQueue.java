@@ -89,9 +89,9 @@ final class JobQueue {
                 new Worker("XREADGROUP GROUP all worker COUNT 1 BLOCK 1000 STREAMS " + prefix + "stream >"));
     }
 
-    /** Gives up the connection after the two errors that a restart can cause. */
+    /** Gives up the connection after the errors that a restart can cause. */
     static String served(String reply) throws IOException {
-        if (reply.startsWith("-LOADING") || reply.startsWith("-UNKNOWN")) {
+        if (reply.startsWith("-LOADING") || reply.startsWith("-REFUSED") || reply.startsWith("-UNKNOWN")) {
             throw new IOException(reply);
         }
         return reply;

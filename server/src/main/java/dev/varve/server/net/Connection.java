@@ -68,6 +68,9 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     private long unansweredBytes;
     private long suspensions;
 
+    /** The round of the loop in which reading from the socket was last stopped or resumed. */
+    private long resumedRound = -1;
+
     /** How much of the current answer has been encoded. */
     private long answerBytes;
 
@@ -145,6 +148,11 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
 
     /** Writes the answers that the protocol has gathered, if it does so. Called before the output is flushed. */
     protected void writeGathered() {}
+
+    /** Like {@link #writeGathered}, but the connection closes, so nothing may be held back. */
+    protected void writeRest() {
+        writeGathered();
+    }
 
     /** Called some times a second. */
     protected void tick(long now) {}
@@ -373,7 +381,13 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     public final void setReading(boolean wanted) {
         if (channel.config().isAutoRead() != wanted) {
             channel.config().setAutoRead(wanted);
+            resumedRound = loop.round();
         }
+    }
+
+    /** Returns whether input may wait in the socket, because reading was stopped when the loop last looked. */
+    public final boolean hasSkippedInput() {
+        return !inputEnded && (!channel.config().isAutoRead() || resumedRound == loop.round());
     }
 
     /**
@@ -533,7 +547,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
      * unread input resets the connection, and the client may then lose the last answer (RFC 9112, 9.6).
      */
     private void end() {
-        writeGathered();
+        writeRest();
         noMoreRequests = true;
         unflushed = false;
         boolean shortLinger = loop.network().draining() || refusal != null;
@@ -548,7 +562,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
 
     /** Closes the connection when all written bytes have been sent. */
     public final void closeWhenSent() {
-        writeGathered();
+        writeRest();
         Sockets.closeWhenSent(channel);
     }
 

@@ -147,6 +147,9 @@ final class BlockedClient implements Waiter {
             connection.answerProblem(answeredByTry(), problem);
         } else if (!isNil(reply)) {
             end();
+            if (!command.has(RedisCommand.Flag.READ_ONLY)) {
+                connection.burst().wrote();
+            }
             connection.send(withKey(answeredByTry()), reply.length, out -> out.encoded(reply));
             invalidateReply();
         } else if (ifEmpty != null) {

@@ -88,7 +88,8 @@ final class CommandDispatcher {
     }
 
     private void refuse(Request request, Arguments arguments, @Nullable Problem problem, String error) {
-        if (Sentinel.hangsUp(request.command(), arguments, error)) {
+        if (Sentinel.hangsUp(request.command(), arguments, error)
+                && !connection.burst().hasWrites()) {
             connection.takeNoMore();
             connection.answer(request, problem, _ -> {});
         } else {

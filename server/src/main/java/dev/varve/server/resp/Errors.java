@@ -7,11 +7,20 @@ import dev.varve.service.ServiceException;
 
 /**
  * The texts of errors. Clients decide by the first word whether they send a command again: {@code LOADING} means that
- * nothing was changed, and {@code UNKNOWN} that the write may have been applied.
+ * nothing was changed, and {@code UNKNOWN} that the write may have been applied. {@code REFUSED} replaces
+ * {@code LOADING} beside other writes; see {@link Burst}.
  */
 final class Errors {
 
+    static final String LOADING = "LOADING ";
+    static final String REFUSED = "REFUSED ";
+
     private Errors() {}
+
+    /** Returns the text for one command of a transaction that runs. Clients must not send the others again. */
+    static String inTransaction(String error) {
+        return error.startsWith(LOADING) ? REFUSED + error.substring(LOADING.length()) : error;
+    }
 
     static Problem problem(ServiceException failure) {
         return new Problem(code(failure.kind()), String.valueOf(failure.getMessage()), "");
@@ -51,7 +60,7 @@ final class Errors {
             case WRONG_TYPE -> CommandException.wrongType().reply();
             case DISK_FULL, QUOTA_EXCEEDED -> "OOM " + problem.detail();
             case CORRUPTION -> "ERR corruption: " + problem.detail();
-            default -> (problem.code().retryLater() ? "LOADING " : "ERR ") + problem.detail();
+            default -> (problem.code().retryLater() ? LOADING : "ERR ") + problem.detail();
         };
     }
 }

@@ -110,7 +110,10 @@ final class FunctionRequest extends PendingRead implements ResultsReader {
                     connection().login().caller(),
                     new LibraryChange(mode, added, deleted),
                     connection().deadlineNanos(request()),
-                    then(connection().suspend(Refusals.outcomeUnknown()), () -> reply(0, done)));
+                    then(connection().suspend(Refusals.outcomeUnknown()), () -> {
+                        connection().burst().wrote();
+                        reply(0, done);
+                    }));
         });
     }
 

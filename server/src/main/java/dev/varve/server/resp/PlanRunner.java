@@ -1,5 +1,6 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Times;
 import dev.varve.protocol.Problem;
@@ -73,6 +74,9 @@ final class PlanRunner {
      */
     private Map<Integer, Long> failing = Map.of();
 
+    /** The shards of waiting commands that had no leader while the last pipeline was slow; null until it is slow. */
+    private @Nullable List<Integer> leaderless;
+
     /** Whether a pipeline was split since the last reply. Its first command has only the time that is left. */
     private boolean wasSplit;
 
@@ -113,6 +117,9 @@ final class PlanRunner {
         TrackingClient tracking = connection.tracking();
         if (tracking != null) {
             tracking.runs(command);
+        }
+        if (!command.onlyReads) {
+            connection.burst().writeBegan();
         }
         waiting.add(command);
         connection.enqueue(command);
@@ -202,8 +209,11 @@ final class PlanRunner {
         Long failedNanos = failedNanos(commands);
         long start = first.request().startNanos();
         long progress = failedNanos == null ? progressNanos : failedNanos;
-        countedNanos = progress - start > 0 ? progress : start;
-        long deadline = countedNanos + (onlyReads ? connection.requestNanos() : writeNanos());
+        boolean hasWaited = failedNanos != null && connection.burst().holdsForInput(); // Although it was read later.
+        countedNanos = hasWaited || progress - start > 0 ? progress : start;
+        boolean isShort = !onlyReads || (failedNanos != null && isSlow(failedNanos) && delaysWrites(first));
+        long deadline = countedNanos + (isShort ? writeNanos() : connection.requestNanos());
+        leaderless = null;
         Pipeline next = onlyReads
                 ? new ReadPipeline(connection, commands, deadline)
                 : new WritePipeline(connection, commands, deadline);
@@ -213,6 +223,24 @@ final class PlanRunner {
         } else {
             next.start();
         }
+    }
+
+    private boolean isSlow(long sinceNanos) {
+        return connection.loop().now() - sinceNanos > writeNanos() / 2;
+    }
+
+    /**
+     * Returns whether a read needs a leader, and was sent with writes. It then waits for a lost shard only as long as a
+     * write does: a client that gives up sends these writes again.
+     */
+    private boolean delaysWrites(PipedCommand read) {
+        return read.consistency != Consistency.STALE && connection.burst().hasWrites();
+    }
+
+    private List<Integer> withoutLeader(Collection<PipedCommand> commands) {
+        return commands.isEmpty() || !homes().isSharded()
+                ? List.of()
+                : shardsOf(commands).stream().filter(homes()::lacksLeader).toList();
     }
 
     /** Returns the time of a failing shard that some commands need, or null if they need none. */
@@ -226,7 +254,7 @@ final class PlanRunner {
                         .orElse(null);
     }
 
-    private Set<Integer> shardsOf(List<PipedCommand> commands) {
+    private Set<Integer> shardsOf(Collection<PipedCommand> commands) {
         return homes().shardsOf(commands.stream()
                 .flatMap(command -> command.direct.operations().stream())
                 .toList());
@@ -348,7 +376,7 @@ final class PlanRunner {
      *     further time
      */
     void answered(List<PipedCommand> commands, boolean served) {
-        if (waiting.isEmpty()) {
+        if (waiting.isEmpty() && !connection.burst().holdsForInput()) {
             failing = Map.of();
         } else if (served) {
             if (!failing.isEmpty()) {
@@ -382,10 +410,20 @@ final class PlanRunner {
         proceed();
     }
 
-    /** Notes the shards for which the last pipeline has failed. */
+    /** Notes the shards for which the last pipeline has failed, and those that have had no leader meanwhile. */
     private void blame(Collection<Integer> shards) {
         failing = new HashMap<>(failing);
         shards.forEach(shard -> failing.put(shard, countedNanos));
+        if (leaderless != null) {
+            leaderless.stream().filter(homes()::lacksLeader).forEach(shard -> failing.putIfAbsent(shard, countedNanos));
+        }
+    }
+
+    /** The client gets the replies that were held, so the shards that have failed may be tried again. */
+    void heldRepliesSent() {
+        if (running == null && waiting.isEmpty()) {
+            failing = Map.of();
+        }
     }
 
     /** Lets it pass the queue for memory, if this connection holds memory that only its own progress frees. */
@@ -411,9 +449,18 @@ final class PlanRunner {
 
     /** Called some times a second. */
     void tick(long now) {
-        if (running != null) {
+        Pipeline pipeline = running;
+        if (pipeline instanceof ReadPipeline
+                && now - countedNanos > writeNanos()
+                && delaysWrites(pipeline.commands.getFirst())
+                && !withoutLeader(pipeline.commands).isEmpty()) {
+            pipeline.refuse(Refusals.deadlineExceeded());
+        } else if (pipeline != null) {
+            if (leaderless == null && isSlow(countedNanos)) {
+                leaderless = withoutLeader(waiting);
+            }
             hurry();
-            running.tick(now);
+            pipeline.tick(now);
         } else if (!waiting.isEmpty() && !hasRoom()) {
             // The memory for small requests is for all clients, so one that does not read must not keep it.
             if (connection

@@ -44,6 +44,7 @@ final class RespConnection extends Connection {
     private final Backlog backlog;
 
     private final PlanRunner plans;
+    private final Burst burst;
 
     private @Nullable PendingRead reading;
     private boolean awaitsAnswers;
@@ -60,6 +61,7 @@ final class RespConnection extends Connection {
     // The memory of output that waits for a reply.
     private long heldMessageBytes;
     private long heldInvalidationBytes;
+    private long heldReplyBytes;
 
     /** Replies that are not written yet, so that many small ones need one buffer; or null. */
     private @Nullable ByteBuf gathered;
@@ -85,6 +87,7 @@ final class RespConnection extends Connection {
         this.session = new Session(
                 server.nextConnectionId(), Database.of(0, server.options().databases()), loop.now());
         this.plans = new PlanRunner(this);
+        this.burst = new Burst(this);
         this.checkedNanos = loop.now();
     }
 
@@ -122,6 +125,11 @@ final class RespConnection extends Connection {
     /** Carries out what commands ask of the store. */
     PlanRunner plans() {
         return plans;
+    }
+
+    /** The commands since the client last had all replies. */
+    Burst burst() {
+        return burst;
     }
 
     /** The database that the client has selected. */
@@ -173,13 +181,17 @@ final class RespConnection extends Connection {
     /** Counts messages that are not written yet, in place of an earlier amount. */
     void holdMessages(long bytes) {
         heldMessageBytes = bytes;
-        holdOutput(heldMessageBytes + heldInvalidationBytes);
+        countHeldOutput();
     }
 
     /** The same for invalidations. */
     void holdInvalidations(long bytes) {
         heldInvalidationBytes = bytes;
-        holdOutput(heldMessageBytes + heldInvalidationBytes);
+        countHeldOutput();
+    }
+
+    private void countHeldOutput() {
+        holdOutput(heldMessageBytes + heldInvalidationBytes + heldReplyBytes);
     }
 
     /** Ends all subscriptions, {@code MONITOR} and tracking, without a reply. */
@@ -251,6 +263,9 @@ final class RespConnection extends Connection {
 
     /** Replies to a command that the server did not wait for. */
     void answerProblem(Request request, Problem problem) {
+        if (problem.code() == ErrorCode.OUTCOME_UNKNOWN) {
+            burst.wrote();
+        }
         answer(request, out -> out.error(Errors.text(problem)));
     }
 
@@ -260,7 +275,7 @@ final class RespConnection extends Connection {
         if (!request.silent()) {
             RespWriter writer = writer(request.version3(), expectedBytes);
             reply.accept(writer);
-            written(writer);
+            written(writer, true);
         }
         backlog.keepLease();
         writeLarge();
@@ -275,11 +290,10 @@ final class RespConnection extends Connection {
 
     /** Creates a writer for one reply. */
     private RespWriter writer(boolean version3, int expectedBytes) {
-        ByteBuf out = gathered;
-        if (out != null && out.readableBytes() + expectedBytes > GATHERED_BYTES_MAX) {
-            writeGathered();
-            out = null;
+        if (gathered != null && gathered.readableBytes() + expectedBytes > GATHERED_BYTES_MAX) {
+            writeUnlessHeld(expectedBytes, false);
         }
+        ByteBuf out = gathered;
         if (out == null) {
             out = channel().alloc().buffer(roomForMore(expectedBytes));
             gathered = out;
@@ -295,15 +309,31 @@ final class RespConnection extends Connection {
     /** Passes a large reply to the channel at once, which then counts it as unsent. */
     private void writeLarge() {
         if (gathered != null && gathered.readableBytes() > GATHERED_BYTES_MAX) {
-            writeGathered();
+            writeUnlessHeld(0, false);
         }
     }
 
     @Override
     protected void writeGathered() {
+        writeUnlessHeld(0, false);
+        burst.endIfAnswered();
+    }
+
+    @Override
+    protected void writeRest() {
+        writeUnlessHeld(0, true);
+    }
+
+    private void writeUnlessHeld(int moreBytes, boolean closes) {
         ByteBuf out = gathered;
-        gathered = null;
-        if (out != null) {
+        if (out == null) {
+            return;
+        }
+        boolean released = burst.release(out, moreBytes, closes);
+        heldReplyBytes = released ? 0 : out.capacity();
+        countHeldOutput();
+        if (released) {
+            gathered = null;
             write(out);
         }
     }
@@ -311,7 +341,7 @@ final class RespConnection extends Connection {
     @Override
     public void channelInactive(ChannelHandlerContext context) {
         super.channelInactive(context);
-        writeGathered(); // The closed channel releases it.
+        writeRest(); // The closed channel releases it.
         reader.close();
         plans.close();
         if (blocked != null) {
@@ -347,8 +377,15 @@ final class RespConnection extends Connection {
                     reply.request(),
                     problem.code());
         }
+        boolean writes = reply instanceof PipedCommand command && !command.onlyReads;
+        if (problem == null ? writes : problem.code() == ErrorCode.OUTCOME_UNKNOWN) {
+            burst.wrote();
+        }
         if (!reply.request().silent()) {
             write(reply, problem);
+        }
+        if (writes) {
+            burst.writeAnswered();
         }
         if (last) {
             unsubscribe();
@@ -367,13 +404,23 @@ final class RespConnection extends Connection {
         } else {
             writer.error(Errors.text(problem));
         }
-        written(writer);
+        written(writer, problem != null || reply instanceof ReadyReply);
         writeLarge();
     }
 
-    private void written(RespWriter reply) {
+    /** @param mayRefuse false if the command has run. Its error can then be the text of a script */
+    private void written(RespWriter reply, boolean mayRefuse) {
         replyError = reply.writtenError();
         encoded(reply.writtenBytes());
+        if (mayRefuse && replyError != null && resendsPipeline(replyError)) {
+            burst.hold(reply.start());
+        }
+        burst.replied();
+    }
+
+    /** After {@code NOAUTH}, a client can only repeat the writes that need no secret. */
+    private boolean resendsPipeline(String error) {
+        return error.startsWith(Errors.LOADING) || (error.startsWith("NOAUTH ") && !isEnding() && !login.isStranger());
     }
 
     @Override
@@ -432,6 +479,10 @@ final class RespConnection extends Connection {
         if (tracking != null) {
             tracking.tick();
         }
+        if (burst.holdsReplies()) {
+            flush();
+        }
+        burst.endIfAnswered();
         backlog.trim();
         // A client that does not log in is closed, even if it sends commands.
         if (now - checkedNanos > headerNanos()) {

@@ -20,6 +20,11 @@ final class RespWriter extends RespEncoder {
         this.start = out.writerIndex();
     }
 
+    /** The index of the reply in the output. */
+    int start() {
+        return start;
+    }
+
     int writtenBytes() {
         return out.writerIndex() - start;
     }

@@ -157,9 +157,9 @@ final class TransactionCommands {
                     : Plan.reply(out -> out.error("ERR "
                             + queued.command().name().toUpperCase(Locale.ROOT) + " is not supported in a transaction"));
         } catch (CommandException e) {
-            return Plan.reply(out -> out.error(e.reply()));
+            return Plan.reply(out -> out.error(Errors.inTransaction(e.reply())));
         } catch (ServiceException e) {
-            return Plan.reply(out -> out.error(Errors.text(e)));
+            return Plan.reply(out -> out.error(Errors.inTransaction(Errors.text(e))));
         }
     }
 }

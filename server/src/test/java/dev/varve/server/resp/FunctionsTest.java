@@ -200,6 +200,10 @@ class FunctionsTest extends WaitingFixture {
             assertThat(client.call("FUNCTION", "LOAD", returning("b", "add", "1")))
                     .contains("cannot be read");
             assertThat(call(client, "INCR n")).isEqualTo(":1");
+            call(client, "MULTI");
+            call(client, "INCR other");
+            call(client, "FUNCTION LIST");
+            assertThat(call(client, "EXEC")).startsWith("*2 :1 -REFUSED the libraries cannot be read");
 
             assertThat(call(client, "FUNCTION FLUSH")).isEqualTo("+OK");
             client.call("FUNCTION", "LOAD", COUNTER);

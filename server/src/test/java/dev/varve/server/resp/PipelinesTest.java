@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.RespOptions;
 import dev.varve.server.ServerOptions;
+import dev.varve.server.StoppedTime;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.format.ClusterLevel;
@@ -185,10 +186,60 @@ class PipelinesTest {
 
         List<String> replies = together("SET a 1", "GET a", "LPUSH l x", "LLEN l", "MOVE a 1", "DEL a", "SET b 2");
 
-        assertThat(replies.get(2)).startsWith("-LOADING ").contains("level 5", "--max-level 0");
+        assertThat(replies.get(2)).startsWith("-REFUSED ").contains("level 5", "--max-level 0");
         assertThat(replies.get(4)).isEqualTo(replies.get(2));
         assertThat(replies).containsSubsequence("+OK", "$1 1", ":0", ":1", "+OK");
         assertThat(level()).isZero();
+    }
+
+    /** After LOADING, redis-py sends the whole pipeline again. So does go-redis, if that is the first reply. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 600})
+    void loadingIsNeverSentBesideAWrite(int count) throws Exception {
+        server = new StoppedTime()
+                .start(ServerOptions.builder(directory)
+                        .http("127.0.0.1", 0)
+                        .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                        .maxLevel(0)
+                        .build());
+        client = connect();
+        List<String> refused = Collections.nCopies(count, "LPUSH l x");
+
+        assertThat(codes(refused, List.of("GET a"))).containsExactly("-LOADING", "$-1");
+        assertThat(codes(refused, List.of("SET a 1"))).containsExactly("-REFUSED", "+OK");
+        assertThat(codes(List.of("SET a 1"), refused)).containsExactly("+OK", "-REFUSED");
+        assertThat(codes(List.of("CLIENT REPLY SKIP", "SET a 1"), refused, 2)).containsExactly("-REFUSED");
+        assertThat(codes(refused, List.of("MULTI", "SET a 2", "EXEC")))
+                .containsExactly("-REFUSED", "+OK", "+QUEUED", "*1");
+        assertThat(codes(List.of("MULTI", "SET a 3", "LPUSH l x"), List.of("EXEC")))
+                .containsExactly("+OK", "+QUEUED", "-LOADING");
+        assertThat(together("SET a 4")).containsExactly("+OK");
+        assertThat(codes(refused, List.of())).containsExactly("-LOADING");
+    }
+
+    @Test
+    void aHeldErrorDoesNotWaitForACommandWithoutEnd() throws Exception {
+        start(options -> options.maxLevel(0));
+
+        client.sendAll(List.of(List.of("LPUSH", "l", "x"), List.of("BLPOP", "l", "0")));
+
+        assertThat(client.reply()).startsWith("-REFUSED ");
+    }
+
+    private List<String> codes(List<String> first, List<String> second) throws IOException {
+        return codes(first, second, 0);
+    }
+
+    /** Sends commands on a connection that has all its replies. Returns the distinct first words of the replies. */
+    private List<String> codes(List<String> first, List<String> second, int silent) throws IOException {
+        client.sendAll(Stream.concat(first.stream(), second.stream())
+                .map(command -> List.of(command.split(" ", -1)))
+                .toList());
+        List<String> codes = new ArrayList<>();
+        for (int i = silent; i < first.size() + second.size(); i++) {
+            codes.add(client.reply().split(" ", -1)[0]);
+        }
+        return codes.stream().distinct().toList();
     }
 
     @Test

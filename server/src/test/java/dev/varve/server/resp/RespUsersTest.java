@@ -401,6 +401,20 @@ class RespUsersTest {
         }
     }
 
+    /** After NOAUTH, redis-py sends the whole pipeline again. */
+    @Test
+    void aMissingSecretIsAMissingRightBesideAWrite() throws Exception {
+        http("PUT", "/v1/users/anonymous", admin, "{\"rights\":[{\"write\":\"public/\"}]}");
+        try (RedisSocket client = connect(null)) {
+            client.sendAll(List.of(List.of("SET", "private", "1"), List.of("INCR", "public/count")));
+            assertThat(client.reply()).startsWith("-NOPERM ");
+            assertThat(client.reply()).isEqualTo(":1");
+            assertThat(client.call("SET", "private", "1")).startsWith("-NOAUTH ");
+        } finally {
+            http("PUT", "/v1/users/anonymous", admin, "{\"rights\":[]}");
+        }
+    }
+
     @Test
     void operatorsSeeClientsWithoutASecret() throws Exception {
         double before = metric("varve_anonymous_requests_total");

@@ -138,7 +138,7 @@ final class Session implements AutoCloseable {
     }
 
     private Kind kind(String reply) {
-        if (reply.startsWith("-LOADING") || reply.startsWith("-OOM")) {
+        if (reply.startsWith("-LOADING") || reply.startsWith("-REFUSED") || reply.startsWith("-OOM")) {
             return Kind.REFUSED;
         } else if (reply.startsWith("-UNKNOWN")) {
             return Kind.UNKNOWN;

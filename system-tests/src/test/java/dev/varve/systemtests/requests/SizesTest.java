@@ -358,7 +358,7 @@ class SizesTest {
             Map<String, String> replies = new LinkedHashMap<>();
             for (String key : keys) {
                 String reply = wire.reply().text();
-                assertThat(reply).as(key).matches("(?s)\\+OK.*|-(UNKNOWN|LOADING) .*");
+                assertThat(reply).as(key).matches("(?s)\\+OK.*|-(UNKNOWN|LOADING|REFUSED) .*");
                 replies.put(key, reply.split("\\s", 2)[0]);
             }
             assertThat(wire.call("PING").text()).startsWith("+PONG");
@@ -369,7 +369,9 @@ class SizesTest {
     /** A write that takes longer than Redis clients wait is refused, or has an unknown outcome. */
     private static void readBack(VarveClient client, String key, byte[] value, String reply) {
         byte[] found = client.get(key.getBytes(UTF_8));
-        boolean right = found == null ? !reply.equals("+OK") : !reply.equals("-LOADING") && Arrays.equals(found, value);
+        boolean right = found == null
+                ? !reply.equals("+OK")
+                : !reply.matches("-LOADING|-REFUSED") && Arrays.equals(found, value);
         assertThat(right)
                 .as("%s got %s, and has %s", key, reply, found == null ? "no value" : found.length + " bytes")
                 .isTrue();
