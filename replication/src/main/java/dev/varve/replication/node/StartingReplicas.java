@@ -89,7 +89,7 @@ final class StartingReplicas {
             awaited.remove(shard);
             return false;
         }
-        boolean hasLeader = opens || (report != null && isMember ? report.leader() != null : shards.hasLeader(shard));
+        boolean hasLeader = opens || ((report != null && isMember) ? report.leader() != null : shards.hasLeader(shard));
         int leaderless = hasLeader ? 0 : Math.min(awaited.getOrDefault(shard, 0), LEADERLESS_LOOKS_MAX) + 1;
         awaited.put(shard, leaderless);
         if (leaderless > LEADERLESS_LOOKS_MAX && isMember) {

@@ -15,7 +15,7 @@ public final class Transfers {
 
     public static final String REQUESTED = "an administrator asked for it";
 
-    /** @param successor null if JRaft chooses it */
+    /** One transfer. Its successor is null if JRaft chooses it. */
     public record Transfer(@Nullable String successor, String reason) {
 
         /** Returns whether the transfer has reached its aim, if a node leads after it. */

@@ -119,7 +119,7 @@ public final class ShardUsers {
     @FunctionalInterface
     public interface Writer {
 
-        /** @param child unless 0, the answer is yes only if this child of a split will inherit the row */
+        /** Writes the row. Unless {@code child} is 0, the answer is yes only if that child will inherit the row. */
         void write(long wanted, int child, Consumer<Boolean> callback);
     }
 

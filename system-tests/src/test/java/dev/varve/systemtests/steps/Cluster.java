@@ -213,7 +213,11 @@ final class Cluster implements AutoCloseable {
     /** Repeats an administrator's request until it succeeds, and returns the answer. */
     String administer(String node, String line, String body) {
         Answer[] last = new Answer[1];
-        if (!holdsWithin(PATIENCE, () -> (last[0] = node(node).administer(line, body)).isSuccess())) {
+        BooleanSupplier succeeds = () -> {
+            last[0] = node(node).administer(line, body);
+            return last[0].isSuccess();
+        };
+        if (!holdsWithin(PATIENCE, succeeds)) {
             throw new AssertionError(line + " gets " + last[0] + state());
         }
         return last[0].body();
