@@ -51,7 +51,7 @@ import org.slf4j.LoggerFactory;
 class EveryStepTest {
 
     /** A trial mostly waits. */
-    private static final int AT_ONCE = Integer.getInteger("varve.steps.at-once", 3);
+    private static final int AT_ONCE = Integer.getInteger("varve.steps.at-once", 4);
 
     /** These rows have found faults, and are part of each run. */
     private static final List<String> KNOWN_ROWS = List.of(

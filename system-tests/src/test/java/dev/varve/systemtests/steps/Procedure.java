@@ -51,7 +51,11 @@ enum Procedure {
     DRAIN(2) {
         @Override
         void run(Trial trial) {
-            var _ = trial.cluster.node("d").administer("PUT /v1/shards/drained?id=c", "");
+            Machine node = trial.cluster.node("d");
+            // The balancer would wait ten minutes before it repeats a cancelled move.
+            if (node.administer("POST /v1/shards/balancer?rest=5", "").isSuccess()) {
+                var _ = node.administer("PUT /v1/shards/drained?id=c", "");
+            }
         }
     },
     CHANGE_OF_VOTERS(0) {
