@@ -59,6 +59,11 @@ record Layout(
             cluster.start(Cluster.NODES);
             cluster.until("the cluster is whole", cluster::isWhole);
             job(cluster, "enable?confirm=true&paused=true");
+            for (String node : VOTERS.get(1)) { // The first shard keeps the replicas that have started first.
+                if (cluster.votesOf(node).isEmpty()) {
+                    job(cluster, "move?shard=1&from=d&to=" + node);
+                }
+            }
             job(cluster, "split?key=m");
             job(cluster, "move?shard=2&from=a&to=d");
             cluster.administer("a", "POST /v1/shards/balancer?paused=false", "");
