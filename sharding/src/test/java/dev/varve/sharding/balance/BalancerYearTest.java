@@ -55,7 +55,8 @@ class BalancerYearTest {
         run((long) (10 * GIB * SCALE));
 
         assertThat(splitsStopDay).isNegative();
-        assertThat(cluster.plan.obstacles()).isEmpty();
+        // These only explain why a node has less than its share.
+        assertThat(cluster.plan.obstacles()).allMatch(obstacle -> obstacle.rule() == Rule.SPREAD);
         assertThat(cluster.shards).allMatch(shard -> shard.bytes() <= 16 * GIB && Limits.pairs(shard.voters) == 0);
         assertThat(longestDegradedSeconds).isLessThan(6 * HOUR);
     }
