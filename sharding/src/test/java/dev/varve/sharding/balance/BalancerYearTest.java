@@ -56,7 +56,9 @@ class BalancerYearTest {
 
         assertThat(splitsStopDay).isNegative();
         // These only explain why a node has less than its share.
-        assertThat(cluster.plan.obstacles()).allMatch(obstacle -> obstacle.rule() == Rule.SPREAD);
+        assertThat(cluster.plan.obstacles())
+                .allMatch(obstacle -> obstacle.rule() == Rule.SPREAD)
+                .allMatch(obstacle -> obstacle.text().contains("has a replica in its zone already"));
         assertThat(cluster.shards).allMatch(shard -> shard.bytes() <= 16 * GIB && Limits.pairs(shard.voters) == 0);
         assertThat(longestDegradedSeconds).isLessThan(6 * HOUR);
     }
