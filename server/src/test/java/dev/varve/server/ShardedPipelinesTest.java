@@ -123,7 +123,7 @@ class ShardedPipelinesTest {
 
             client.sendAll(commands);
             var _ = begun.get();
-            Thread.sleep(3000);
+            Thread.sleep(3000); // The 2.5 s in which a write may begin have passed.
             held.close();
 
             assertThat(client.reply()).startsWith("-");
