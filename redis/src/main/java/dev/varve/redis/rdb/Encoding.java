@@ -23,11 +23,15 @@ enum Encoding {
     STREAM_WITH_COUNTERS(19, KeyType.STREAM, 10),
     SET_LISTPACK(20, KeyType.SET, 11),
     STREAM_WITH_ACTIVE_TIMES(21, KeyType.STREAM, 11),
-    EXPIRING_HASH_OF_VALKEY(22, KeyType.HASH, Payload.VALKEY_VERSION),
+    EXPIRING_HASH_OF_VALKEY(22, KeyType.HASH, RdbVersions.OF_VALKEY_9),
     EXPIRING_HASH(24, KeyType.HASH, 12),
     EXPIRING_HASH_LISTPACK(25, KeyType.HASH, 12),
     STREAM_WITH_PRODUCERS(26, KeyType.STREAM, 13),
     STREAM_WITH_RELEASED_ENTRIES(27, KeyType.STREAM, 14);
+
+    // Types that Varve lacks.
+    static final int MODULE = 7;
+    static final int ARRAY = 28;
 
     final int number;
     final KeyType type;
@@ -45,13 +49,16 @@ enum Encoding {
     static Encoding of(int number, boolean isOfValkey) {
         for (Encoding encoding : values()) {
             if (encoding.number == number
-                    && (encoding.version <= 11 || isOfValkey == (encoding.version >= Payload.VALKEY_VERSION))) {
+                    && (encoding.version <= 11 || isOfValkey == (encoding.version >= RdbVersions.OF_VALKEY_9))) {
                 return encoding;
             }
         }
+        if (number == 6 || number == MODULE) {
+            throw new RdbException("the value belongs to a module, and Varve has no modules");
+        }
         throw new RdbException(
-                number == 6 || number == 7
-                        ? "the value belongs to a module, and Varve has no modules"
+                number == ARRAY && !isOfValkey
+                        ? "the value is an array, and Varve has no arrays"
                         : "Varve has no type with the number " + number);
     }
 

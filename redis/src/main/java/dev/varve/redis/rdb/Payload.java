@@ -15,12 +15,6 @@ import java.util.stream.LongStream;
  */
 public final class Payload {
 
-    /** The version of Redis 8.8. */
-    static final int VERSION_MAX = 14;
-
-    /** Valkey 9 counts from here. */
-    static final int VALKEY_VERSION = 80;
-
     private static final int FOOTER_BYTES = Short.BYTES + Long.BYTES;
 
     /** The polynomial of CRC-64/Jones, with its bits reversed. */
@@ -71,15 +65,10 @@ public final class Payload {
      * Returns the contents of a payload that is {@linkplain #isIntact intact}.
      *
      * @param memory see {@link RdbInput}
-     * @throws RdbException if the version is unknown
      */
     public static RdbInput open(byte[] payload, LongConsumer memory) {
         int length = payload.length - FOOTER_BYTES;
         int version = numbers(payload).getChar(length);
-        if (version > VERSION_MAX && version != VALKEY_VERSION) {
-            throw new RdbException("its version is " + version + ", and Varve reads up to " + VERSION_MAX
-                    + " (Redis 8.8) and " + VALKEY_VERSION + " (Valkey 9). Use varve import redis://HOST");
-        }
         return new RdbInput(new ByteArrayInputStream(payload, 0, length), length, version, memory);
     }
 

@@ -31,7 +31,9 @@ public final class RdbFile {
     private static final Pattern HEAD = Pattern.compile("REDIS([0-9]{4})|VALKEY([0-9]{3})");
     private static final int FIRST_VERSION_WITH_CHECKSUM = 5;
 
-    private static final int MODULE_VALUE = 7;
+    /** Redis Enterprise writes this hint, which is one number, before a key. */
+    private static final int RANK_IN_MEMORY = 0x6b;
+
     private static final int KEY_METADATA = 0xf3;
     private static final int SLOT_SIZES = 0xf4;
     private static final int LIBRARY = 0xf5;
@@ -68,8 +70,8 @@ public final class RdbFile {
             value.read(_ -> {});
         }
 
-        /** A key with the type of a module, whose value was skipped. */
-        default void ofModule(Key key, String type) {}
+        /** An array, or a key with the type of a module. Its value was skipped. */
+        default void ofOtherType(Key key, String type) {}
 
         /** The code of a library of functions. */
         default void library(byte[] code) {}
@@ -113,9 +115,9 @@ public final class RdbFile {
         return version;
     }
 
-    /** Returns whether {@link #read} knows the version: that of Redis up to 8.8, or of Valkey up to 9. */
-    public boolean isReadable() {
-        return version <= Payload.VERSION_MAX || version == Payload.VALKEY_VERSION;
+    /** Returns whether the file may have records that {@link #read} does not know. */
+    public boolean isNewer() {
+        return !RdbVersions.isKnown(version);
     }
 
     /**
@@ -151,7 +153,7 @@ public final class RdbFile {
                     visitor.property(new String(in.string(), ISO_8859_1), new String(in.string(), ISO_8859_1));
                 case LIBRARY -> visitor.library(in.string());
                 case FREQUENCY -> in.unsignedByte();
-                case IDLE_TIME -> skipNumbers(1);
+                case IDLE_TIME, RANK_IN_MEMORY -> skipNumbers(1);
                 case DATABASE_SIZES -> skipNumbers(2);
                 case SLOT_SIZES -> skipNumbers(3);
                 case MODULE_DATA -> skipModule();
@@ -165,10 +167,11 @@ public final class RdbFile {
     }
 
     private void key(int encoding, int database, long deadlineMillis, Visitor visitor) {
-        ValueReader value = encoding == MODULE_VALUE ? null : new ValueReader(in, encoding);
+        boolean isArray = encoding == Encoding.ARRAY && !in.isOfValkey();
+        ValueReader value = isArray || encoding == Encoding.MODULE ? null : new ValueReader(in, encoding);
         Key key = new Key(database, in.string(), deadlineMillis);
         if (value == null) {
-            visitor.ofModule(key, skipModule());
+            visitor.ofOtherType(key, isArray ? skipArray() : skipModule());
         } else if (encoding != Encoding.STRING.number) {
             visitor.collection(key, value);
         } else {
@@ -183,6 +186,32 @@ public final class RdbFile {
         for (int i = 0; i < count; i++) {
             in.length();
         }
+    }
+
+    /**
+     * Skips an array of Redis 8.8, and returns the name of that type.
+     *
+     * <pre>
+     * array   = count (0 | 1 cursor) element{count}
+     * element = index ((0 | 3) string | 1 i64 | 2 double)
+     * </pre>
+     */
+    private String skipArray() {
+        long count = in.count();
+        long cursors = in.length();
+        require(cursors == 0 || cursors == 1, "an array has an unknown form");
+        skipNumbers((int) cursors);
+        for (long i = 0; i < count; i++) {
+            in.length();
+            long form = in.length();
+            require(form >= 0 && form <= 3, "an element of an array has an unknown form");
+            if (form == 1 || form == 2) {
+                in.bigEndian(Long.BYTES);
+            } else {
+                in.stringUpTo(0, _ -> {});
+            }
+        }
+        return "array";
     }
 
     /** Skips what modules of Redis 8.6 have attached to the next key. Valkey uses the number for another record. */

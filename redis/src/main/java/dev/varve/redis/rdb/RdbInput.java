@@ -49,7 +49,7 @@ public final class RdbInput {
     }
 
     boolean isOfValkey() {
-        return version >= Payload.VALKEY_VERSION;
+        return version >= RdbVersions.OF_VALKEY_9;
     }
 
     // ---- Memory ----

@@ -135,12 +135,19 @@ class DumpTest {
     }
 
     @Test
+    void aNewerDumpWithAKnownEncodingIsRestored() throws IOException {
+        assertThat(redis.call("RESTORE", "k", "0", sealed("\0\1a", 15))).isEqualTo("+OK");
+        assertThat(redis.call("GET", "k")).isEqualTo("$1 a");
+    }
+
+    @Test
     void aRefusedDumpNamesItsFlawAndLeavesTheKey() throws IOException {
         redis.call("SET", "k", "old");
 
         assertThat(refusal(sealed("\0\1a", 6).replace("\1a", "\1b"))).contains("checksum");
         assertThat(refusal("")).contains("checksum");
-        assertThat(refusal(sealed("\0\1a", 15))).contains("version is 15", "varve import");
+        assertThat(refusal(sealed("\35\1a", 15))).contains("no type with the number 29");
+        assertThat(refusal(sealed("\34\1a", 14))).contains("Varve has no arrays");
         assertThat(refusal(sealed("\7\1", 9))).contains("module");
         assertThat(refusal(sealed("\26\0", 12))).contains("number 22");
         assertThat(refusal(sealed("\2\0", 9))).contains("empty");

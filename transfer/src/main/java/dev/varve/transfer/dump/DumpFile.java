@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.varve.redis.rdb.RdbException;
 import dev.varve.redis.rdb.RdbFile;
+import dev.varve.redis.rdb.RdbVersions;
 import dev.varve.storage.StoreOptions;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
@@ -110,15 +111,19 @@ public final class DumpFile {
      * @throws TransferException if that fails. Its cause is an {@link IOException} if the input has ended or failed
      */
     static void readSnapshot(String name, CountedInput in, RdbFile.Visitor visitor) {
+        RdbFile file = null;
         try {
-            RdbFile file = new RdbFile(in, StoreOptions.VALUE_BYTES_BOUND);
-            if (!file.isReadable()) {
-                throw new TransferException(name + " has version " + file.version() + " of the RDB format, and Varve"
-                        + " reads those of Redis up to 8.8 and of Valkey up to 9. Import from redis://HOST without"
-                        + " --follow, which works with any version.");
-            }
+            file = new RdbFile(in, StoreOptions.VALUE_BYTES_BOUND);
             file.read(visitor);
         } catch (IOException | RdbException e) {
+            if (e instanceof RdbException && file != null && file.isNewer()) {
+                throw new TransferException(
+                        name + " has version " + file.version() + " of the RDB format, which is newer than "
+                                + RdbVersions.NEWEST_SERVERS + ". It cannot be read at byte " + in.count() + ": "
+                                + e.getMessage() + ". Import from redis://HOST without --follow, which works with"
+                                + " any version.",
+                        e);
+            }
             throw flaw(name, in.count(), e);
         }
     }

@@ -193,7 +193,7 @@ public final class RdbSource implements Source {
                 }
                 yield Item.of(ordinal, new CollectionPart(stored, type, part, items, ttl), steps);
             }
-            case Snapshot.OfModule(String type) -> {
+            case Snapshot.OfOtherType(String type) -> {
                 omissions.addType(type, key.name());
                 yield null;
             }

@@ -35,7 +35,7 @@ final class Snapshot implements AutoCloseable {
 
     record Members(String type, long part, List<List<byte[]>> items) implements Content {}
 
-    record OfModule(String type) implements Content {}
+    record OfOtherType(String type) implements Content {}
 
     /** @param offset the bytes of the input up to its end */
     record Piece(RdbFile.Key key, Content content, long offset) {}
@@ -149,8 +149,8 @@ final class Snapshot implements AutoCloseable {
         }
 
         @Override
-        public void ofModule(RdbFile.Key key, String type) {
-            add(key, new OfModule(type), 0);
+        public void ofOtherType(RdbFile.Key key, String type) {
+            add(key, new OfOtherType(type), 0);
         }
 
         @Override

@@ -27,7 +27,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Each file in {@code rdb/} is what that server has saved after {@code redis-cli < commands.txt}. */
+/**
+ * Each file in {@code rdb/} is what that server has saved after {@code redis-cli < commands.txt}. Redis 8.8 has saved
+ * {@code arrays.rdb} after {@code arrays.txt}.
+ */
 class RdbSourceTest {
 
     private static final byte[] NO_PREFIX = {};
@@ -161,11 +164,35 @@ class RdbSourceTest {
     }
 
     @Test
-    void namesANewerFormatAndALog() {
-        assertThatThrownBy(() -> open(file("REDIS0015", UNCHECKED_END)))
-                .hasMessageContaining("has version 15 of the RDB format")
-                .hasMessageContaining("Import from redis://HOST");
-        assertThatThrownBy(() -> open(file("VALKEY081", UNCHECKED_END))).hasMessageContaining("version 81");
+    void namesArraysAndReadsTheOtherKeys() throws IOException {
+        RdbSource source = open(saved("arrays"));
+        assertThat(read(source)).isEqualTo(Map.of("city", "Turku"));
+        assertThat(source.isWhole()).isFalse();
+        assertThat(source.findings()).singleElement().asString().contains("3 array", "'seats'", "'ring'", "'queue'");
+    }
+
+    @Test
+    void skipsTheHintOfRedisEnterpriseAndKeepsTheDeadlineBeforeIt() throws IOException {
+        RdbSource source =
+                open(file("REDIS0012", "6b05 00 0161 0131 fdffffff7f 6b8000100000 00 0162 0132" + UNCHECKED_END));
+        assertThat(read(source)).isEqualTo(Map.of("a", "1", "b", "2 expires"));
+        assertThat(source.isWhole()).isTrue();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"REDIS0015, 15, f2", "REDIS0017, 17, 22", "VALKEY081, 81, 17", "VALKEY082, 82, 18", "VALKEY082, 82, 1c"
+    })
+    void aNewerVersionIsReadUntilARecordIsUnknown(String head, int version, String record) throws IOException {
+        assertThat(read(open(file(head, "00 0161 0131" + UNCHECKED_END)))).isEqualTo(Map.of("a", "1"));
+        assertThatThrownBy(() -> open(file(head, "00 0161 0131" + record + "0162 00 00" + UNCHECKED_END)))
+                .hasMessageContaining("has version " + version + " of the RDB format")
+                .hasMessageContaining("Import from redis://HOST")
+                .hasMessageContaining("at byte 15: Varve has no type with the number " + Integer.parseInt(record, 16))
+                .hasMessageEndingWith("Nothing was imported.");
+    }
+
+    @Test
+    void namesALog() {
         assertThatThrownBy(() -> open(file("REDIS0009", UNCHECKED_END + "2a31")))
                 .hasMessageContaining("is an AOF");
     }
