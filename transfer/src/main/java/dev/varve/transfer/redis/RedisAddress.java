@@ -10,8 +10,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where a Redis database is: {@code redis://[[USER:]PASSWORD@]HOST[:PORT][/DB]}, or {@code rediss://} with TLS. As text
- * it has no password.
+ * Where a Redis database is: {@code redis://[[USER:]PASSWORD@]HOST[:PORT][/DB]}, or {@code rediss://} with TLS. The
+ * schemes {@code valkey} and {@code valkeys} mean the same. As text it has no password.
  *
  * @param user null for the default one
  * @param password null if there is none
@@ -24,7 +24,7 @@ public record RedisAddress(
         @Nullable String user,
         @Nullable String password) {
 
-    private static final Pattern SCHEME = Pattern.compile("(rediss?)://", Pattern.CASE_INSENSITIVE);
+    private static final Pattern SCHEME = Pattern.compile("(?:redis|valkey)(s?)://", Pattern.CASE_INSENSITIVE);
     private static final Pattern PLACE =
             Pattern.compile("(\\[[0-9a-fA-F:.]+]|[^\\[\\]:/?#@\\s]+)(?::([0-9]{1,5}))?(?:/([0-9]{0,6}))?");
     private static final int PORT = 6379;
@@ -53,7 +53,7 @@ public record RedisAddress(
         int colon = login.indexOf(':');
         String database = place.group(3);
         return new RedisAddress(
-                scheme.group(1).equalsIgnoreCase("rediss"),
+                !scheme.group(1).isEmpty(),
                 place.group(1).replaceAll("[\\[\\]]", ""),
                 port,
                 database == null || database.isEmpty() ? 0 : Integer.parseInt(database),

@@ -18,6 +18,8 @@ class RedisAddressTest {
                 "redis://h:7/, redis://h:7/0, -, else",
                 "REDISS://u:p%40%2F%@h/3, rediss://h:6379/3, u, p@/%",
                 "redis://:a@b/c:d#?@[::1]:7/12, redis://[::1]:7/12, -, a@b/c:d#?",
+                "valkey://h/2, redis://h:6379/2, -, else",
+                "valkeys://u:p@h, rediss://h:6379/0, u, p",
                 "redis://secret@h, redis://h:6379/0, -, secret",
                 "redis://u:@h, redis://h:6379/0, u, else"
             })
