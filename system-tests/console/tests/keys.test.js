@@ -95,6 +95,13 @@ test.both('deletes a prefix after showing the count', async ({ server, open }) =
   assert.equal(await page.getByRole('button', { name: 'Delete prefix' }).count(), 0, 'not for all keys');
 });
 
+test('does not offer to delete a prefix that ends within the number of a database', async ({ server, open }) => {
+  await server.putAll({ '@redis-db/1/a': '1', '@redis-db/12/a': '2' });
+  const dialog = await openDialog(await open('#/keys?prefix=@redis-db/1'), 'Delete prefix');
+  await dialog.getByText('Add a slash after the number').waitFor();
+  assert.equal(await dialog.getByRole('button', { name: 'Delete' }).count(), 0);
+});
+
 test.both('walks the tree with sizes, searches, and goes back', async ({ server, open }) => {
   await server.putAll({ 'app/conf/a': 'x'.repeat(2038), 'app/user:1': '1', 'app/user:2': '22', city: 'Turku' });
   const page = await open('#/keys?separator=/');

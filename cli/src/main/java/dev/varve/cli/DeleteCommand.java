@@ -83,11 +83,11 @@ final class DeleteCommand implements Callable<Integer> {
         if (text.isEmpty() && !all) {
             throw new Usage("--prefix is empty, which means all keys. If you mean it, add --all. Nothing was deleted.");
         }
+        byte[] begin = text.isEmpty() ? new byte[0] : Prefixes.checked(keys.decode(text), console);
         if (!yes && !console.canAsk()) {
             throw new Usage("Nobody can confirm the deletion, because standard input is not a terminal. If you mean it,"
                     + " add --yes. Nothing was deleted.");
         }
-        byte[] begin = text.isEmpty() ? new byte[0] : keys.decode(text);
         try (VarveClient client = connection.connect()) {
             if (!yes) {
                 if (!showSome(client, begin)) {

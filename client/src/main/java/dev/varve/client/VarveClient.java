@@ -214,7 +214,10 @@ public final class VarveClient implements AutoCloseable {
         write(Call.change("POST", Routes.BATCH_PUT, object));
     }
 
-    /** Deletes all keys that start with the prefix. An empty prefix means all keys. */
+    /**
+     * Deletes all keys that start with the prefix. An empty prefix means all keys. The server refuses a prefix that
+     * ends within the number of a Redis database, such as {@code @redis-db/1}.
+     */
     public void deletePrefix(byte[] prefix) {
         RequestTarget keys = new RequestTarget(Routes.KEYS);
         RequestTarget target =

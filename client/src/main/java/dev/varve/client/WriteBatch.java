@@ -94,7 +94,7 @@ public final class WriteBatch {
         return change("increment", key, json -> json.writeStringProperty("by", Long.toString(by)));
     }
 
-    /** Deletes all keys that start with the prefix. An empty prefix means all keys. */
+    /** Deletes all keys that start with the prefix, as {@link VarveClient#deletePrefix} does. */
     public WriteBatch deletePrefix(byte[] prefix) {
         requireNonNull(prefix, "prefix");
         return change("deleteRange", json -> {

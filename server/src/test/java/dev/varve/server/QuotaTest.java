@@ -3,8 +3,16 @@ package dev.varve.server;
 import static dev.varve.server.QuotaClient.MIB;
 import static dev.varve.server.QuotaClient.keys;
 import static dev.varve.server.SharedServer.assertProblem;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.Sender;
+import dev.varve.commands.WriteSequencer;
+import dev.varve.commands.quotas.QuotaChange;
+import dev.varve.commands.users.Right;
+import dev.varve.commands.users.User;
+import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.UserOutcome;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.storage.Durability;
 import dev.varve.storage.WriteBatch;
@@ -17,6 +25,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -285,6 +294,57 @@ class QuotaTest {
         ShardedCluster.until("writes are refused", () -> call("SET t/new 1").startsWith("-OOM"));
         assertThat(client.http("DELETE /v1/quotas?prefix=t/").status()).isEqualTo(204);
         assertThat(call("SET t/new 1")).isEqualTo("+OK");
+    }
+
+    @Test
+    void aPrefixThatEndsInTheNumberOfADatabaseChangesNothing() {
+        call("SET @redis-db/12/queue job");
+        for (Answer answer : List.of(
+                client.http("PUT /v1/quotas?prefix=@redis-db/1&when_full=evict&max_bytes=" + MIB),
+                client.http("DELETE /v1/keys?prefix=@redis-db/1"),
+                client.http("DELETE /v1/keys?prefix64=QHJlZGlzLWRiLzE%3D&all=true"),
+                client.http("POST /v1/batch", "{\"do\":[{\"deleteRange\":{\"prefix\":\"@redis-db/1\"}}]}"),
+                client.http("PUT /v1/shards/kept?prefix=@redis-db/1"),
+                client.http("PUT /v1/users/app", "{\"rights\":[{\"read\":\"@redis-db/1\"}]}"))) {
+            assertProblem(answer, 400, "invalid-argument");
+            assertThat(answer.text()).contains("lacks its last slash", "@redis-db/1/");
+        }
+        assertThat(client.http("DELETE /v1/keys?prefix=@redis-db/1/").status()).isEqualTo(204);
+        assertThat(client.http("GET /v1/keys?prefix=@redis-db/1").text()).contains("job");
+    }
+
+    @Test
+    void storedMistakesAreFoundAndCanBeRemoved() {
+        byte[] cut = "@redis-db/1".getBytes(UTF_8);
+        client.set("cache:*", MIB, "evict");
+        store(new UserChange.OfQuota(new QuotaChange(cut, MIB, true)));
+        store(new UserChange.Put("app", false, List.of(new Right(Right.Kind.READ, cut)), UserChange.Put.ABSENT, false));
+        client.await("cache:*", _ -> true);
+        assertThat(client.http("GET /v1/admin/findings").text())
+                .contains("quota-lacks-slash", "Quota 2:", "right-lacks-slash", "User app:")
+                .contains("quota-covers-nothing", "Quota 1:")
+                .doesNotContain("@redis-db");
+
+        String user = "PUT /v1/users/app";
+        String both = "{\"rights\":[{\"read\":\"@redis-db/1\"},{\"read\":\"@redis-db/1/\"}]}";
+        assertProblem(client.http(user, both.replace("read", "write")), 400, "invalid-argument");
+        assertThat(client.http(user, both).status()).isEqualTo(200);
+        assertThat(client.http(user, "{\"rights\":[{\"read\":\"@redis-db/1/\"}]}")
+                        .status())
+                .isEqualTo(200);
+        assertThat(client.http("DELETE /v1/quotas?prefix=@redis-db/1").status()).isEqualTo(204);
+        client.set("@redis-db/1/", MIB, "evict");
+        call("SET cache:*1 a");
+        client.await("cache:*", quota -> quota.keys() == 1);
+        assertThat(client.http("GET /v1/admin/findings").text()).doesNotContain("lacks-slash", "covers-nothing");
+    }
+
+    /** Makes a change without the checks of the routes, as version 0.4.0 did. */
+    private void store(UserChange change) {
+        CompletableFuture<UserOutcome> outcome = new CompletableFuture<>();
+        Sender admin = new Sender(User.ADMIN_SECRET, 0, 0);
+        server.served().users().change(change, admin, WriteSequencer.NO_DEADLINE, outcome::complete);
+        assertThat(outcome.join()).matches(UserOutcome::isSaved);
     }
 
     @Test

@@ -19,6 +19,7 @@ import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.KeyOptions;
 import dev.varve.cli.OutputOptions;
+import dev.varve.cli.Prefixes;
 import dev.varve.cli.Usage;
 import dev.varve.client.ClientOptions;
 import dev.varve.client.VarveClient;
@@ -284,7 +285,7 @@ public final class RestoreCommand implements Callable<Integer> {
         if (all == (prefix != null) || "".equals(prefix)) {
             throw new Usage("--into needs either --prefix with at least one byte, or --all.");
         }
-        byte[] bytes = prefix == null ? new byte[0] : keys.decode(prefix);
+        byte[] bytes = prefix == null ? new byte[0] : Prefixes.checked(keys.decode(prefix), console);
         KeyReturn.Rules rules = rules(bytes);
         try (Repository objects = repository.repository(console, environment);
                 VarveClient client = connect(urls)) {
@@ -336,7 +337,7 @@ public final class RestoreCommand implements Callable<Integer> {
         if (merge && overwrite) {
             throw new Usage("Give either --merge, which keeps the live members, or --overwrite, which drops them.");
         }
-        byte[] target = as == null || as.isEmpty() ? source : keys.decode(as);
+        byte[] target = as == null || as.isEmpty() ? source : Prefixes.checked(keys.decode(as), console);
         if (as != null && Arrays.equals(target, source)) {
             throw new Usage("--as needs a prefix that has at least one byte, and differs from --prefix.");
         }

@@ -8,6 +8,7 @@ import dev.varve.cli.Failure;
 import dev.varve.cli.KeyOptions;
 import dev.varve.cli.OutputFormat;
 import dev.varve.cli.OutputOptions;
+import dev.varve.cli.Prefixes;
 import dev.varve.cli.Printable;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
@@ -179,7 +180,7 @@ public final class QuotaCommand implements Callable<Integer> {
 
         @Override
         public Integer call() throws IOException {
-            byte[] prefix = keys.prefix();
+            byte[] prefix = Prefixes.checked(keys.prefix(), console);
             String action = whenFull == WhenFull.EVICT ? QuotaList.EVICT : QuotaList.REFUSE;
             QuotaList.Item quota;
             try (VarveClient client = connection.connect()) {

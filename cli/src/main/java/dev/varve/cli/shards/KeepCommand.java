@@ -4,6 +4,7 @@ import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.KeyOptions;
+import dev.varve.cli.Prefixes;
 import dev.varve.cli.Usage;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ShownKey;
@@ -46,7 +47,7 @@ final class KeepCommand implements Callable<Integer> {
         if (prefix.isEmpty()) {
             throw new Usage("The prefix is empty. Give the first bytes of the keys, such as 'bull:'.");
         }
-        byte[] bytes = keys.decode(prefix);
+        byte[] bytes = stop ? keys.decode(prefix) : Prefixes.checked(keys.decode(prefix), console);
         try (VarveClient client = connection.connect()) {
             new ShardClient(client, console, connection.timeout()).keep(bytes, !stop);
         }

@@ -6,6 +6,7 @@ import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
 import dev.varve.cli.KeyEncoding;
 import dev.varve.cli.KeyOptions;
+import dev.varve.cli.Prefixes;
 import dev.varve.cli.Progress;
 import dev.varve.cli.RangeOptions;
 import dev.varve.cli.Sizes;
@@ -114,6 +115,9 @@ public final class ExportCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
+        if (range.prefix() != null) {
+            Prefixes.checked(keys.decode(range.prefix()), console);
+        }
         byte[] strip = new byte[0];
         if (stripPrefix) {
             if (range.prefix() == null) {

@@ -4,6 +4,7 @@ import dev.varve.cli.ArgumentText;
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.Failure;
+import dev.varve.cli.Prefixes;
 import dev.varve.cli.Progress;
 import dev.varve.cli.Usage;
 import dev.varve.client.PercentEncoding;
@@ -298,6 +299,6 @@ final class SourceOptions {
     }
 
     private byte[] prefixBytes() {
-        return ArgumentText.bytes("The prefix", prefix, "import NDJSON with whole keys");
+        return Prefixes.requireSafe(ArgumentText.bytes("The prefix", prefix, "import NDJSON with whole keys"));
     }
 }

@@ -1,6 +1,9 @@
 package dev.varve.cli.user;
 
+import dev.varve.cli.Console;
+import dev.varve.cli.Prefixes;
 import dev.varve.protocol.UserRight;
+import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -26,6 +29,13 @@ final class RightOptions {
 
     @Option(names = "--admin", description = "Do everything.")
     private boolean admin;
+
+    /** Checks the prefixes of rights that are to be given. */
+    void check(Console console) {
+        for (UserRight right : rights()) {
+            Prefixes.checked(right.prefix().getBytes(StandardCharsets.UTF_8), console);
+        }
+    }
 
     Set<UserRight> rights() {
         Set<UserRight> rights = new LinkedHashSet<>();

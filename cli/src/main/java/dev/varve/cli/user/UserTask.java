@@ -273,6 +273,7 @@ abstract sealed class UserTask implements Callable<Integer> {
 
         @Override
         void act() throws IOException {
+            rights.check(console);
             printSecret(run(client -> {
                 try {
                     client.document(
@@ -324,6 +325,7 @@ abstract sealed class UserTask implements Callable<Integer> {
             if (rights.rights().isEmpty()) {
                 throw new Usage("Name the rights: --read PREFIX, --write PREFIX, --monitor or --admin.");
             }
+            rights.check(console);
             super.act();
         }
 

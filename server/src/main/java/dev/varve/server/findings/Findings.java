@@ -22,6 +22,7 @@ import dev.varve.service.ServiceException;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.Questions;
 import dev.varve.service.backup.BackupService;
+import dev.varve.service.quotas.QuotaUse;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.Store;
@@ -245,7 +246,9 @@ public final class Findings {
         found.addAll(NodeComparisons.clocks(nodes, asked, now));
         found.addAll(ClusterChecks.unchecked(status, missing));
         found.addAll(BackupChecks.check(progress, now));
-        found.addAll(QuotaChecks.check(admin.quotas().uses(), admin.quotas().trouble(), status.node()));
+        List<QuotaUse> quotas = admin.quotas().uses();
+        found.addAll(QuotaChecks.check(quotas, admin.quotas().trouble(), status.node()));
+        found.addAll(PrefixChecks.ofQuotas(quotas));
         return new FindingsReport(
                 found.stream()
                         .distinct()
@@ -306,6 +309,7 @@ public final class Findings {
                     shard -> host.knowsLeader(shard) || host.userSpread().hasMissed(shard)));
         }
         found.addAll(exposure.check(node, anonymousHasRights()));
+        found.addAll(PrefixChecks.ofRights(served.users().known().table().all()));
         long fileBytes =
                 stores.stream().mapToLong(store -> store.stats().fileBytes()).sum();
         NodeFacts facts = machine.measure(node, fileBytes, syncs.nanos());

@@ -45,7 +45,7 @@ final class Words {
     }
 
     /** Like {@link #shards}, for any noun. */
-    static String numbered(String noun, Collection<Integer> ids) {
+    static <T extends Comparable<T>> String numbered(String noun, Collection<T> ids) {
         List<String> names = new ArrayList<>(
                 ids.stream().sorted().limit(NAMED_MAX).map(String::valueOf).toList());
         String last = ids.size() > NAMED_MAX ? ids.size() - NAMED_MAX + " more" : names.removeLast();

@@ -7,6 +7,7 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.BatchJson;
 import dev.varve.protocol.BatchPutJson;
 import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.PrefixMistakes;
 import dev.varve.protocol.ProblemException;
 import dev.varve.redis.MergeItems;
 import dev.varve.redis.PutItems;
@@ -233,6 +234,9 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
         add(end == null ? new byte[0] : end, 0, ENTRY_BYTES);
         RangeQuery range = prefix == null ? RangeQuery.between(bound(start), bound(end)) : RangeQuery.prefix(prefix);
         Parameters.requireBounds(range, all);
+        if (prefix != null) {
+            PrefixMistakes.requireSafe(prefix);
+        }
         write.deleteRange(range.asked());
     }
 

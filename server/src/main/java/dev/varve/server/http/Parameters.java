@@ -3,6 +3,7 @@ package dev.varve.server.http;
 import dev.varve.commands.Consistency;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
+import dev.varve.protocol.PrefixMistakes;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.service.Caller;
@@ -148,6 +149,10 @@ final class Parameters {
     RangeQuery rangeToDelete() {
         RangeQuery parsed = range(query::unlessEmpty);
         requireBounds(parsed, flag(QueryParameters.ALL));
+        byte[] prefix = query.unlessEmpty(QueryParameters.PREFIX, QueryParameters.PREFIX64);
+        if (prefix != null) {
+            PrefixMistakes.requireSafe(prefix);
+        }
         return parsed;
     }
 

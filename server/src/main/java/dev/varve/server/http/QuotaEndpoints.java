@@ -9,6 +9,7 @@ import static dev.varve.protocol.QueryParameters.WHEN_FULL;
 
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
+import dev.varve.protocol.PrefixMistakes;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.QuotaList;
 import dev.varve.protocol.Routes;
@@ -49,6 +50,7 @@ final class QuotaEndpoints {
 
     private static Endpoint.Handler set(Parameters parameters) {
         byte[] prefix = prefix(parameters);
+        PrefixMistakes.requireSafe(prefix);
         long maxBytes = ParameterText.count(MAX_BYTES, parameters.text(MAX_BYTES));
         boolean evicts = switch (parameters.optionalText(WHEN_FULL)) {
             case QuotaList.EVICT -> true;

@@ -19,6 +19,7 @@ import static dev.varve.protocol.QueryParameters.TO;
 
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
+import dev.varve.protocol.PrefixMistakes;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.Routes;
 import dev.varve.protocol.ShardJob;
@@ -123,6 +124,9 @@ final class ShardEndpoints {
     private static Endpoint.Handler keep(Parameters parameters, boolean kept) {
         byte[] given = parameters.boundary(PREFIX, PREFIX64);
         byte[] prefix = given == null ? parameters.query().required(PREFIX) : given;
+        if (kept) {
+            PrefixMistakes.requireSafe(prefix);
+        }
         return change((shards, request) -> shards.keep(request.caller(), prefix, kept, request.deadlineNanos()));
     }
 

@@ -2,7 +2,9 @@ package dev.varve.server.http;
 
 import dev.varve.protocol.NewSecret;
 import dev.varve.protocol.ParameterText;
+import dev.varve.protocol.PrefixMistakes;
 import dev.varve.protocol.UserJson;
+import dev.varve.protocol.UserRight;
 import dev.varve.protocol.UserStatus;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.server.net.Refusals;
@@ -11,6 +13,7 @@ import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.admin.UserAdmin.Expected;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -98,6 +101,10 @@ final class UserEndpoints {
         Conditions.Demand demand = parameters.head().conditions().demand(true, false);
         return (connection, request, json) -> {
             UserJson user = UserJson.parse(json);
+            // Version 0.4.0 has stored such rights, and they must not prevent other changes of their user.
+            for (UserRight added : connection.server().users().added(request.caller(), name, user.rights())) {
+                PrefixMistakes.requireSafe(added.prefix().getBytes(StandardCharsets.UTF_8));
+            }
             AtomicReference<@Nullable UserStatus> changed = new AtomicReference<>();
             change(
                     connection,

@@ -18,6 +18,7 @@ import dev.varve.storage.StoreException;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
@@ -76,6 +77,15 @@ public final class UserAdmin {
             throw new ServiceException(ServiceException.Kind.USER_NOT_FOUND, "there is no user '" + name + "'");
         }
         return Statuses.of(user);
+    }
+
+    /** Returns those of some rights that a user does not have yet. The user need not exist. */
+    public List<UserRight> added(Caller caller, String name, List<UserRight> rights) {
+        caller.require(Permission.ADMIN);
+        User user = served.users().known().table().get(name);
+        Set<UserRight> present =
+                user == null ? Set.of() : Set.copyOf(Statuses.of(user).rights());
+        return rights.stream().filter(right -> !present.contains(right)).toList();
     }
 
     /** The user who sends a request. Needs no right. */

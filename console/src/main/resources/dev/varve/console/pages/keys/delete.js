@@ -1,5 +1,5 @@
 // The dialogs that delete a key, or all keys with a prefix.
-import { dialog, h, json, keyWords, note, plural, prefixWords, problem, render, send } from './frame.js';
+import { dialog, h, json, keyWords, note, plural, prefixWords, problem, raw, render, send } from './frame.js';
 import { bestRepository, undoAfter, undoBefore } from './undo.js';
 
 /** @param {Bytes} key */
@@ -14,6 +14,14 @@ export const deleteKey = (key) => dialog({
 
 /** Returns null if nothing was deleted, and otherwise how to undo it. @param {Bytes} prefix */
 export async function deletePrefix(prefix) {
+  if (/^@redis-db\/\d{1,10}$/.test(raw(prefix))) { // The server would refuse it, but only after the count.
+    await dialog({
+      title: 'Delete prefix',
+      body: note('warn', h('strong', 'mono', prefix), ' may cover several Redis databases. ',
+        'Add a slash after the number of the database.'),
+    });
+    return null;
+  }
   const status = h('div', { class: 'stack', role: 'status' }, note('', 'Counting the keys…'));
   const closed = new AbortController();
   let counted = false;

@@ -22,7 +22,7 @@ function words(verb, name, options = {}) {
 
 function rightFields() {
   const prefix = keyInput({ placeholder: 'all keys' });
-  const prefixField = field('Prefix', prefix, 'End it with a separator, such as app/.');
+  const prefixField = field('Prefix', prefix, 'End it with a separator, such as app/. It is no pattern, so add no *.');
   const kind = h('select', { onchange: () => { prefixField.hidden = kind.selectedIndex > 1; } }, Object.entries({
     read: 'read keys', write: 'read and write keys', monitor: 'see metrics and the cluster', admin: 'do everything',
   }).map(([value, text]) => h('option', { value }, `${value}: ${text}`)));
