@@ -2,6 +2,7 @@
 @SuppressWarnings("module") // The module for transfers is compiled later, so javac cannot see it here.
 module dev.varve.redis {
     requires transitive dev.varve.commands;
+    requires com.dynatrace.hash4j;
     requires dev.varve.lua;
     requires dev.varve.storage;
     requires static com.google.errorprone.annotations;

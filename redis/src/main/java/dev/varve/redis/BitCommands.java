@@ -7,7 +7,6 @@ import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.Arrays;
-import java.util.function.IntBinaryOperator;
 
 /** The commands on the bits of a string. Bit 0 is the highest bit of the first byte. */
 final class BitCommands {
@@ -48,12 +47,13 @@ final class BitCommands {
     private BitCommands() {}
 
     static Family family() {
+        LaterOptions bitop = new LaterOptions(BitOperation::run, ClusterLevel.VERSION_0_5, BitOperation::isLater);
         return new Family("bitmap", ClusterLevel.REDIS)
                 .write("setbit", 4, Keys.FIRST, BitCommands::setbit, DENY_OOM)
                 .read("getbit", 3, Keys.FIRST, BitCommands::getbit, FAST)
                 .read("bitcount", -2, Keys.FIRST, BitCommands::bitcount)
                 .read("bitpos", -3, Keys.FIRST, BitCommands::bitpos)
-                .write("bitop", -4, Keys.range(2, -1, 1).changingFirst(), BitCommands::bitop, DENY_OOM)
+                .write("bitop", -4, Keys.range(2, -1, 1).changingFirst(), bitop, DENY_OOM)
                 .write("bitfield", -2, Keys.FIRST, (call, out) -> BitFields.run(call, out, false), DENY_OOM)
                 .read("bitfield_ro", -2, Keys.FIRST, (call, out) -> BitFields.run(call, out, true), FAST);
     }
@@ -165,52 +165,5 @@ final class BitCommands {
             }
         }
         out.integer(bit == 0 && !hasEnd ? range.last() + 1 : -1); // Zeros follow the end of a string.
-    }
-
-    private static void bitop(Call call, ReplyWriter out) {
-        IntBinaryOperator operator;
-        if (call.is(1, "AND")) {
-            operator = (a, b) -> a & b;
-        } else if (call.is(1, "OR")) {
-            operator = (a, b) -> a | b;
-        } else if (call.is(1, "XOR")) {
-            operator = (a, b) -> a ^ b;
-        } else if (!call.is(1, "NOT")) {
-            throw CommandException.syntax();
-        } else if (call.size() != 4) {
-            throw new CommandException("ERR BITOP NOT must be called with a single source key.");
-        } else {
-            operator = (_, b) -> ~b;
-        }
-        byte[] target = call.key(2);
-        byte[] result = new byte[0];
-        int shortest = Integer.MAX_VALUE;
-        long sourceBytes = 0;
-        for (int index = 3; index < call.size(); index++) {
-            byte[] source = StringValue.read(call, index).bytes();
-            sourceBytes += source.length; // A key counts each time that it is named, which bounds the work.
-            call.view().limits().check("read", sourceBytes);
-            call.view().spend(1 + source.length / StringValue.STEP_BYTES);
-            if (source.length > result.length) {
-                result = call.view().copy(index == 3 ? source : result, source.length);
-            }
-            if (index > 3 || call.is(1, "NOT")) {
-                for (int i = 0; i < source.length; i++) {
-                    result[i] = (byte) operator.applyAsInt(result[i], source[i]);
-                }
-            }
-            shortest = Math.min(shortest, source.length);
-        }
-        if (call.is(1, "AND")) {
-            Arrays.fill(result, shortest, result.length, (byte) 0); // Zeros follow the end of a string.
-        }
-        if (result.length > 0) {
-            call.view().put(target, result, 0);
-            call.emit(KeyEvent.SET, 2);
-        } else if (call.view().find(target) != null) {
-            call.view().delete(target);
-            call.emit(KeyEvent.DEL, 2);
-        }
-        out.integer(result.length);
     }
 }

@@ -18,7 +18,7 @@ import java.util.List;
  * stream   "entry" id field value ...
  *          "group" name last-delivered-id entries-read
  *          "consumer" group name seen-millis active-millis
- *          "pending" group id consumer delivered-millis deliveries
+ *          "pending" group id consumer delivered-millis deliveries     an empty consumer and time 0 after XNACK
  *          "ids" last-id max-deleted-id entries-added
  * </pre>
  */
@@ -62,6 +62,9 @@ public interface Items {
     default List<List<byte[]>> lastItems(Rows rows) {
         return List.of();
     }
+
+    /** Lets the cluster reach the level that some items need. Call it before {@link #add}. */
+    default void requireLevel(KeyView view, List<List<byte[]>> items) {}
 
     /**
      * Adds items in their order. A member that exists is replaced.

@@ -27,12 +27,7 @@ final class PendingCommands {
             return;
         }
         long before = group.pendingCount();
-        for (StreamId id : StreamArguments.ids(call, 3)) {
-            Pending pending = group.pending(id);
-            if (pending != null) {
-                group.acknowledge(pending);
-            }
-        }
+        StreamArguments.ids(call, 3, call.size()).forEach(group::acknowledge);
         group.save();
         out.integer(before - group.pendingCount());
     }
@@ -71,14 +66,14 @@ final class PendingCommands {
             out.array(4);
             out.bulk(pending.id().text());
             out.bulk(pending.consumer());
-            out.integer(Math.max(0, now - pending.deliveredMillis()));
+            out.integer(pending.isReleased() ? -1 : Math.max(0, now - pending.deliveredMillis()));
             out.integer(pending.deliveries());
         });
     }
 
     /** Without a minimum every entry is idle, also one that a leader with a faster clock has delivered. */
     private static boolean isIdle(Pending pending, long idleMin, long now) {
-        return idleMin <= 0 || now - pending.deliveredMillis() >= idleMin;
+        return idleMin <= 0 || pending.isReleased() || now - pending.deliveredMillis() >= idleMin;
     }
 
     private static void summary(Call call, ReplyWriter out, Group group) {
@@ -168,7 +163,7 @@ final class PendingCommands {
                     group.acknowledge(pending);
                 }
             } else if (pending == null ? options.force : isIdle(pending, idleMin, now)) {
-                long deliveries = (pending == null ? 1 : pending.deliveries()) + (options.justId ? 0 : 1);
+                long deliveries = pending == null ? (options.justId ? 1 : 2) : deliveries(pending, options.justId);
                 group.assign(
                         id,
                         pending,
@@ -181,6 +176,11 @@ final class PendingCommands {
         }
         group.save();
         writeClaimed(call, out, group, claimed, options.justId);
+    }
+
+    /** Returns the number of deliveries after a claim. */
+    private static long deliveries(Pending pending, boolean justId) {
+        return justId ? pending.deliveries() : pending.nextDeliveries();
     }
 
     private static void writeClaimed(Call call, ReplyWriter out, Group group, Gathered<StreamId> ids, boolean justId) {
@@ -237,7 +237,7 @@ final class PendingCommands {
         GroupConsumer consumer = StreamArguments.see(call, 1, group, 3, now);
         Gathered<StreamId> claimed = new Gathered<>(call.view());
         idle.drain(pending -> {
-            group.assign(pending.id(), pending, consumer, now, pending.deliveries() + (justId ? 0 : 1));
+            group.assign(pending.id(), pending, consumer, now, deliveries(pending, justId));
             consumer.setActive(now);
             claimed.add(pending.id(), 0);
         });

@@ -38,6 +38,7 @@ public record PutItems(byte[] key, KeyType type, boolean replaces, long timeToLi
         if (found != null && found != type) {
             throw WrongType.of(key, found, type);
         }
+        Items.of(type).requireLevel(view, items);
         Rows present = found == null ? null : view.rows(key);
         Rows rows = present == null ? view.create(key, type) : present;
         try {

@@ -83,7 +83,7 @@ public final class RedisCall implements EncodedOperation, Task {
         } else if (form == Form.DIRECT || plan.operations().isEmpty()) {
             return plan;
         }
-        boolean needsLevel = arguments.database().number() != 0 || plan.crossesDatabases();
+        boolean needsLevel = arguments.database().number() != 0 || plan.crossesDatabases() || levelOfOptions() != 0;
         if (form == Form.CALL || (needsLevel && !onlyReads())) {
             return Plan.encoded(this);
         }
@@ -173,7 +173,20 @@ public final class RedisCall implements EncodedOperation, Task {
     /** The leader must know the command, also if it only reads within a write. */
     @Override
     public int level() {
-        return Math.max(EncodedOperation.super.level(), command.level());
+        return Math.max(Math.max(EncodedOperation.super.level(), command.level()), levelOfOptions());
+    }
+
+    /** Returns the level that the options of this call need, or 0 if they are as old as the command. */
+    private int levelOfOptions() {
+        if (plan != null) {
+            return plan.operations().isEmpty()
+                    ? 0
+                    : plan.operations().getFirst().level();
+        }
+        return command.function() instanceof LaterOptions later
+                        && later.areGiven().test(arguments)
+                ? later.level()
+                : 0;
     }
 
     @Override

@@ -31,7 +31,9 @@ public final class RedisCommands {
         add(ObjectCommands.family());
         add(Publishing.family());
         add(StringCommands.family());
+        add(ConditionalStrings.family());
         add(StreamCommands.family());
+        add(StreamCommands.laterFamily());
         add(BitCommands.family());
         add(HyperLogLogCommands.family());
         add(CommonSubsequence.family());

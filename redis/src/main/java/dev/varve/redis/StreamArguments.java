@@ -65,10 +65,10 @@ final class StreamArguments {
         return id;
     }
 
-    /** Returns the ids from one argument to the last. */
-    static List<StreamId> ids(Call call, int first) {
+    /** Returns the ids from one argument (inclusive) to another (exclusive). */
+    static List<StreamId> ids(Call call, int first, int end) {
         List<StreamId> ids = new ArrayList<>();
-        for (int i = first; i < call.size(); i++) {
+        for (int i = first; i < end; i++) {
             call.view().spend(1);
             ids.add(id(call, i));
         }

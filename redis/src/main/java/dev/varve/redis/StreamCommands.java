@@ -26,12 +26,12 @@ final class StreamCommands {
         Keys afterSubcommand = Keys.range(2, 2, 1);
         Keys afterStreams = Keys.NONE.foundBy(StreamRead::findKeys);
         return new Family("stream", ClusterLevel.REDIS)
-                .write("xadd", -5, Keys.FIRST, StreamCommands::xadd, DENY_OOM, FAST)
+                .write("xadd", -5, Keys.FIRST, trimming(StreamCommands::xadd), DENY_OOM, FAST)
                 .read("xlen", 2, Keys.FIRST, StreamCommands::xlen, FAST)
                 .read("xrange", -4, Keys.FIRST, (call, out) -> range(call, out, false))
                 .read("xrevrange", -4, Keys.FIRST, (call, out) -> range(call, out, true))
                 .write("xdel", -3, Keys.FIRST, StreamCommands::xdel, FAST)
-                .write("xtrim", -4, Keys.FIRST, StreamCommands::xtrim)
+                .write("xtrim", -4, Keys.FIRST, trimming(StreamCommands::xtrim))
                 .write("xsetid", -3, Keys.FIRST, StreamCommands::xsetid, DENY_OOM, FAST)
                 .read("xread", -4, afterStreams, StreamRead::run, BLOCKING)
                 .write("xreadgroup", -7, afterStreams, StreamRead::run, BLOCKING, TAKES)
@@ -41,6 +41,18 @@ final class StreamCommands {
                 .write("xclaim", -6, Keys.FIRST, PendingCommands::xclaim, FAST, TAKES)
                 .write("xautoclaim", -6, Keys.FIRST, PendingCommands::xautoclaim, FAST, TAKES)
                 .read("xinfo", -2, afterSubcommand, StreamInfo::xinfo);
+    }
+
+    /** Returns the commands that version 0.4 does not have. */
+    static Family laterFamily() {
+        return new Family("stream", ClusterLevel.VERSION_0_5)
+                .write("xdelex", -5, Keys.FIRST, StreamDeletions::xdelex, FAST)
+                .write("xackdel", -6, Keys.FIRST, StreamDeletions::xackdel, FAST)
+                .write("xnack", -7, Keys.FIRST, StreamRelease::xnack, FAST);
+    }
+
+    private static LaterOptions trimming(RedisCommand.Function function) {
+        return new LaterOptions(function, ClusterLevel.VERSION_0_5, StreamTrim::hasRule);
     }
 
     private static void xadd(Call call, ReplyWriter out) {
@@ -54,6 +66,10 @@ final class StreamCommands {
             }
             create &= next != index;
             index = Math.max(next, index + 1);
+        }
+        if (index < call.size() && (call.is(index, "IDMP") || call.is(index, "IDMPAUTO"))) {
+            throw new CommandException("ERR Varve does not support the options IDMP and IDMPAUTO of XADD. To add an"
+                    + " entry only once, send SET with NX and XADD in one script");
         }
         boolean automatic = index == call.size() || call.is(index, "*");
         StreamId open = automatic ? null : withOpenSequence(call.bytes(index));
@@ -87,7 +103,7 @@ final class StreamCommands {
         }
         stream.append(id, value);
         call.emit(KeyEvent.XADD, 1);
-        call.emitIfAny(KeyEvent.XTRIM, trim.apply(stream));
+        call.emitIfAny(KeyEvent.XTRIM, trim.apply(call.view(), stream));
         stream.saveTrimHint();
         out.bulk(id.text());
     }
@@ -164,7 +180,10 @@ final class StreamCommands {
 
     private static void xdel(Call call, ReplyWriter out) {
         Stream stream = StreamArguments.stream(call, 1);
-        out.integer(stream == null ? 0 : call.emitIfAny(KeyEvent.XDEL, stream.delete(StreamArguments.ids(call, 2))));
+        out.integer(
+                stream == null
+                        ? 0
+                        : call.emitIfAny(KeyEvent.XDEL, stream.delete(StreamArguments.ids(call, 2, call.size()))));
     }
 
     private static void xtrim(Call call, ReplyWriter out) {
@@ -178,7 +197,7 @@ final class StreamCommands {
         }
         trim.check(true);
         Stream stream = StreamArguments.stream(call, 1);
-        out.integer(stream == null ? 0 : call.emitIfAny(KeyEvent.XTRIM, trim.apply(stream)));
+        out.integer(stream == null ? 0 : call.emitIfAny(KeyEvent.XTRIM, trim.apply(call.view(), stream)));
     }
 
     private static void xsetid(Call call, ReplyWriter out) {

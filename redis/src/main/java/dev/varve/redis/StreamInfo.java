@@ -140,7 +140,7 @@ final class StreamInfo {
             if (consumer == null) {
                 out.bulk(pending.consumer());
             }
-            out.integer(pending.deliveredMillis());
+            out.integer(pending.shownMillis());
             out.integer(pending.deliveries());
         });
     }

@@ -2,6 +2,7 @@ package dev.varve.redis;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.commands.operations.Rows;
 import dev.varve.redis.streams.Entry;
@@ -74,7 +75,7 @@ public final class StreamItems implements Items {
                         pending.group(),
                         pending.id().text(),
                         pending.consumer(),
-                        Numbers.text(pending.deliveredMillis()),
+                        Numbers.text(pending.shownMillis()),
                         Numbers.text(pending.deliveries()));
             }
         };
@@ -104,6 +105,22 @@ public final class StreamItems implements Items {
         return text.getBytes(ISO_8859_1);
     }
 
+    /** Returns whether an item is a pending entry as Redis shows a released one: with an empty consumer and time 0. */
+    public static boolean isReleased(List<byte[]> words) {
+        if (words.size() != 6 || words.get(3).length != 0) {
+            return false;
+        }
+        Arguments item = new Arguments(words.toArray(byte[][]::new));
+        return item.is(0, "PENDING") && item.is(4, "0");
+    }
+
+    @Override
+    public void requireLevel(KeyView view, List<List<byte[]>> items) {
+        if (items.stream().anyMatch(StreamItems::isReleased)) {
+            StreamRelease.requireLevel(view);
+        }
+    }
+
     @Override
     public void add(Rows rows, List<List<byte[]>> items) {
         Stream stream = new Stream(rows);
@@ -116,6 +133,11 @@ public final class StreamItems implements Items {
             } else if (item.size() == 5 && item.is(0, "CONSUMER")) {
                 Group group = group(stream, item);
                 group.see(item.bytes(2), atLeast(item, 3, 0)).setActive(atLeast(item, 4, GroupConsumer.NEVER));
+                group.save();
+            } else if (isReleased(words)) {
+                Group group = group(stream, item);
+                StreamId id = StreamArguments.id(item, 2);
+                group.release(id, group.pending(id), item.number(5));
                 group.save();
             } else if (item.size() == 6 && item.is(0, "PENDING")) {
                 addPending(group(stream, item), item);

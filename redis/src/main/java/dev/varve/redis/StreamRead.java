@@ -312,6 +312,6 @@ public final class StreamRead {
             return entries.size() < count;
         });
         delivered.drain(pending ->
-                group.assign(pending.id(), pending, consumer, consumer.seenMillis(), pending.deliveries() + 1));
+                group.assign(pending.id(), pending, consumer, consumer.seenMillis(), pending.nextDeliveries()));
     }
 }

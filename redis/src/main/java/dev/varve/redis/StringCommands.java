@@ -8,6 +8,7 @@ import dev.varve.commands.operations.Result;
 import dev.varve.redis.RedisCommand.Flag;
 import dev.varve.storage.format.ClusterLevel;
 import java.math.BigDecimal;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -131,11 +132,12 @@ public final class StringCommands {
 
     // ---- Writes ----
 
-    /** {@code SET key value [NX | XX | IFEQ value] [GET] [EX | PX | EXAT | PXAT time | KEEPTTL]}. */
+    /** {@code SET key value [NX | XX | condition value] [GET] [EX | PX | EXAT | PXAT time | KEEPTTL]}. */
     private static Plan set(Arguments arguments) {
         int time = 0;
         boolean keepsTime = false;
         Operation.Set.Only only = Operation.Set.Only.ALWAYS;
+        ValueCondition condition = null;
         byte[] expected = null;
         boolean returnsOld = false;
         for (int i = 3; i < arguments.size(); i++) {
@@ -148,21 +150,27 @@ public final class StringCommands {
             } else if (arguments.is(i, "XX")
                     && (only == Operation.Set.Only.ALWAYS || only == Operation.Set.Only.PRESENT)) {
                 only = Operation.Set.Only.PRESENT;
-            } else if (arguments.is(i, "IFEQ") && hasValue && only == Operation.Set.Only.ALWAYS) {
-                only = Operation.Set.Only.EQUAL;
-                expected = arguments.bytes(++i);
             } else if (arguments.is(i, "KEEPTTL") && time == 0) {
                 keepsTime = true;
             } else if (!keepsTime && isTime(arguments, i, time)) {
                 time = i++;
+            } else if (hasValue && only == Operation.Set.Only.ALWAYS && ValueCondition.named(arguments, i) != null) {
+                only = Operation.Set.Only.EQUAL;
+                condition = ValueCondition.named(arguments, i);
+                expected = arguments.bytes(++i);
             } else {
                 throw CommandException.syntax();
             }
         }
         Expiry expiry = keepsTime ? Expiry.KEEP : time == 0 ? Expiry.NEVER : expiry(arguments, time, "set");
-        return Plan.of(
-                new Operation.Set(arguments.key(1), arguments.bytes(2), expiry, only, expected, returnsOld),
-                returnsOld ? StringCommands::value : StringCommands::okOrNil);
+        Plan.SingleReply reply = returnsOld ? StringCommands::value : StringCommands::okOrNil;
+        byte[] key = arguments.key(1);
+        if (condition == null || condition == ValueCondition.IFEQ) {
+            return Plan.of(new Operation.Set(key, arguments.bytes(2), expiry, only, expected, returnsOld), reply);
+        }
+        Operation.Set set =
+                new Operation.Set(key, arguments.bytes(2), expiry, Operation.Set.Only.ALWAYS, null, returnsOld);
+        return Plan.of(new ConditionalStrings.SetIf(set, condition, Objects.requireNonNull(expected)), reply);
     }
 
     /**
@@ -170,7 +178,7 @@ public final class StringCommands {
      *
      * @param earlier the index of an earlier option with a time; 0 for none
      */
-    private static boolean isTime(Arguments arguments, int index, int earlier) {
+    static boolean isTime(Arguments arguments, int index, int earlier) {
         for (String option : TIME_OPTIONS) {
             if (arguments.is(index, option)) {
                 return index + 1 < arguments.size() && (earlier == 0 || arguments.is(earlier, option));
@@ -180,7 +188,7 @@ public final class StringCommands {
     }
 
     /** Returns the expiry that an option and the number behind it stand for. */
-    private static Expiry expiry(Arguments arguments, int option, String command) {
+    static Expiry expiry(Arguments arguments, int option, String command) {
         boolean absolute = arguments.is(option, "EXAT") || arguments.is(option, "PXAT");
         boolean seconds = arguments.is(option, "EX") || arguments.is(option, "EXAT");
         return expiry(arguments.number(option + 1), seconds, absolute, command);
@@ -346,15 +354,15 @@ public final class StringCommands {
         @Nullable BigDecimal by = Numbers.parseDecimal(arguments.bytes(2));
         if (by == null) {
             throw new CommandException(
-                    isInfinite(arguments)
+                    isInfinite(arguments.bytes(2))
                             ? "ERR increment would produce NaN or Infinity"
                             : "ERR value is not a valid float");
         }
         return Plan.of(new Operation.AddDecimal(arguments.key(1), by), StringCommands::value);
     }
 
-    private static boolean isInfinite(Arguments arguments) {
-        return arguments.bytes(2).length <= "+infinity".length()
-                && arguments.text(2).matches("(?i)[+-]?inf(inity)?");
+    static boolean isInfinite(byte[] number) {
+        return number.length <= "+infinity".length()
+                && new String(number, StandardCharsets.ISO_8859_1).matches("(?i)[+-]?inf(inity)?");
     }
 }

@@ -99,6 +99,8 @@ final class GrowthRows {
             1 XREADGROUP GROUP all busy COUNT 5 STREAMS stream > | 1 XCLAIM stream all new 0 $mid
             1 XAUTOCLAIM stream all new 0 $high COUNT 5 | 1 XACK stream all $mid | 1 XGROUP CREATE stream late $mid
             1 XGROUP SETID stream late $high | 1 XGROUP CREATECONSUMER stream all ann | 1 XINFO GROUPS stream
+            1 XNACK stream all FAIL IDS 1 $high | 1 XACKDEL stream all ACKED IDS 1 $high | 1 XDELEX stream DELREF IDS 1 9
+            1 XTRIM stream DELREF MINID 20 | 1 XTRIM stream ACKED MINID 25 | N XADD stream ACKED MAXLEN 5 * f v
             1 XDEL stream $mid | 1 XSETID stream 9000000000000 | 1 XTRIM stream MAXLEN $most | 1 XTRIM stream MINID 30
             1 XTRIM stream MINID ~ $mid LIMIT 100 | 1 XGROUP DESTROY stream late | N XGROUP DESTROY stream all
             """;
@@ -110,6 +112,8 @@ final class GrowthRows {
             - BITPOS hash 0 | - BITOP NOT text hash | - BITFIELD hash SET u8 0 1 | - BITFIELD_RO hash GET u8 0
             - PFADD hash v | - PFCOUNT hash | - PFMERGE hash | - LCS hash hash | 1 MGET hash | 1 SETNX hash v
             1 MSETNX hash v | 1 SET out1 v | 1 SETEX out2 1000 v | 1 PSETEX out3 1000000 v | 1 MSET out4 v
+            - DIGEST hash | - DELIFEQ hash v | - DELEX hash IFEQ v | - INCREX hash | - SET hash v IFNE v
+            1 MSETEX 1 hash v NX EX 1000
             """;
 
     private static final String KEYS = """
@@ -118,7 +122,7 @@ final class GrowthRows {
             1 TTL hash | 1 PTTL hash | 1 EXPIRETIME hash | 1 PEXPIRETIME hash | 1 PERSIST hash | 1 KEYS *
             1 SCAN 0 COUNT 99 | 1 RANDOMKEY | 1 DBSIZE | 1 PING | 1 ECHO v | 1 TIME | 1 INFO | 1 PUBLISH hash v
             1 SPUBLISH hash v | N COPY set copy | 1 RENAME copy renamed | 1 RENAMENX renamed copy | 1 MOVE copy 1
-            N DUMP hash | - RESTORE hash 0 taken
+            N DUMP hash | - RESTORE hash 0 taken | 1 DELEX map
             1 DEL out5 | 1 UNLINK names | 1 ZREMRANGEBYRANK board 0 -1 | 1 LTRIM holes 1 0 | 1 FLUSHDB | 1 FLUSHALL
             """;
 

@@ -7,6 +7,7 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.redis.ReadOperations;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.storage.format.ClusterLevel;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -95,13 +96,20 @@ final class RoutedOperations extends RoutedRead {
         }
         out.u8(ReadCodec.OPERATIONS).i32(operations.size());
         for (Operation operation : operations) {
-            byte[] encoded = ReadOperations.encode(operation);
+            byte[] encoded = isKnownToAll(operation) ? ReadOperations.encode(operation) : null;
             if (encoded == null) {
                 return false;
             }
             out.longBytes(encoded);
         }
         return true;
+    }
+
+    /** Every node with shards knows the commands of version 0.4. This node runs a later one on the keys of others. */
+    private boolean isKnownToAll(Operation operation) {
+        int level = operation.level();
+        return level <= ClusterLevel.MORE_REDIS
+                || level <= reads.served.replica().level();
     }
 
     static RoutedOperations received(

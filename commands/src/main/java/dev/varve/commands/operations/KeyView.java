@@ -137,6 +137,14 @@ public interface KeyView {
     /** Tells that the operation {@linkplain Operation#takes takes items}, if only its run shows that. Call it once. */
     default void noteTaker() {}
 
+    /**
+     * Lets the cluster reach a level before the operation writes what older nodes would misread. Refuses the whole
+     * command if that is not possible.
+     *
+     * @param feature what needs the level, for the error
+     */
+    default void requireLevel(int level, String feature) {}
+
     /** Counts work that the view does not see. A step takes about as long as a read from memory. */
     void spend(int steps);
 

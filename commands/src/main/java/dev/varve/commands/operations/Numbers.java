@@ -16,7 +16,8 @@ public final class Numbers {
     /** Larger exponents are refused: their plain text would take gigabytes. Redis has the same bound. */
     private static final int EXPONENT_MAX = 4932;
 
-    private static final int DECIMAL_CHARACTERS_MAX = 5 << 10;
+    /** No longer text counts as a decimal fraction. */
+    public static final int DECIMAL_CHARACTERS_MAX = 5 << 10;
 
     private Numbers() {}
 

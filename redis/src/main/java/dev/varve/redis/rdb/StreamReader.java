@@ -117,7 +117,7 @@ final class StreamReader {
         }
         in.repeat(() -> consumer(name, pending));
         if (encoding.includes(STREAM_WITH_RELEASED_ENTRIES)) {
-            // After XNACK an entry has no consumer. Varve needs one, and takes the empty name that Redis shows.
+            // After XNACK an entry has no consumer, and the time 0. Its item has the empty name that Redis shows.
             assign(name, new byte[0], pending);
         }
         require(pending.isEmpty(), "a pending entry has no consumer");

@@ -23,6 +23,9 @@ import java.util.stream.IntStream;
  * group    = name last-delivered-id entries-read (raw-id delivered:time deliveries)* consumer*
  * consumer = name seen:time active:time raw-id*
  * </pre>
+ *
+ * In the encoding of Redis 8.8, each group ends with the {@code raw-id*} of its released entries, and the stream ends
+ * with its producers.
  */
 final class StreamWriter {
 
@@ -33,6 +36,9 @@ final class StreamWriter {
     private static final int NODE_ENTRIES = 100;
 
     private static final int NODE_BYTES = 4096;
+
+    /** The default of Redis for how many seconds, and how many ids, a stream remembers of each producer. */
+    private static final int PRODUCER_LIMIT = 100;
 
     /** The memory of an id in a list. */
     private static final int ID_BYTES = 48;
@@ -49,12 +55,17 @@ final class StreamWriter {
         this.node = new ListpackWriter(memory);
     }
 
-    /** The later encoding differs only in its groups. */
+    /** Returns the oldest encoding that has all that the groups contain. */
     static Encoding encoding(Stream stream) {
+        boolean[] hasReleased = {false};
+        Group.forEach(stream, group -> hasReleased[0] = hasReleased[0] || group.hasReleasedEntries());
+        if (hasReleased[0]) {
+            return Encoding.STREAM_WITH_RELEASED_ENTRIES;
+        }
         return stream.groupCount() == 0 ? Encoding.STREAM_WITH_COUNTERS : Encoding.STREAM_WITH_ACTIVE_TIMES;
     }
 
-    void write(Stream stream) {
+    void write(Stream stream, Encoding encoding) {
         int nodes = out.counter();
         stream.scan(StreamId.MIN, StreamId.MAX, false, entry -> {
             entries.add(entry);
@@ -73,7 +84,11 @@ final class StreamWriter {
         id(stream.maxDeletedId());
         out.length(Math.max(stream.length(), stream.entriesAdded()));
         out.length(stream.groupCount());
-        Group.forEach(stream, this::group);
+        Group.forEach(stream, group -> group(group, encoding));
+        if (encoding.includes(Encoding.STREAM_WITH_PRODUCERS)) {
+            // Two settings, no producers, and two counters.
+            IntStream.of(PRODUCER_LIMIT, PRODUCER_LIMIT, 0, 0, 0).forEach(out::length);
+        }
     }
 
     private void writeNode() {
@@ -116,18 +131,20 @@ final class StreamWriter {
     }
 
     /** Reads the pending entries once. A scan for each consumer would pass over those of all others. */
-    private void group(Group group) {
+    private void group(Group group, Encoding encoding) {
         out.string(group.name());
         id(group.lastDelivered());
         out.length(group.entriesRead());
         out.length(group.pendingCount());
         Map<ByteBuffer, List<StreamId>> byConsumer = new HashMap<>();
+        List<StreamId> released = new ArrayList<>();
         group.scanPending(StreamId.MIN, StreamId.MAX, null, pending -> {
             rawId(pending.id());
-            out.littleEndian(pending.deliveredMillis(), Long.BYTES);
+            out.littleEndian(pending.shownMillis(), Long.BYTES);
             out.length(pending.deliveries());
-            List<StreamId> ids =
-                    byConsumer.computeIfAbsent(ByteBuffer.wrap(pending.consumer()), _ -> new ArrayList<>());
+            List<StreamId> ids = pending.isReleased()
+                    ? released
+                    : byConsumer.computeIfAbsent(ByteBuffer.wrap(pending.consumer()), _ -> new ArrayList<>());
             memory.accept(ID_BYTES + (ids.isEmpty() ? (long) pending.consumer().length : 0));
             return ids.add(pending.id());
         });
@@ -136,10 +153,16 @@ final class StreamWriter {
             out.string(consumer.name());
             out.littleEndian(consumer.seenMillis(), Long.BYTES);
             out.littleEndian(consumer.activeMillis(), Long.BYTES);
-            List<StreamId> ids = byConsumer.getOrDefault(ByteBuffer.wrap(consumer.name()), List.of());
-            out.length(ids.size());
-            ids.forEach(this::rawId);
+            rawIds(byConsumer.getOrDefault(ByteBuffer.wrap(consumer.name()), List.of()));
         });
+        if (encoding.includes(Encoding.STREAM_WITH_RELEASED_ENTRIES)) {
+            rawIds(released);
+        }
+    }
+
+    private void rawIds(List<StreamId> ids) {
+        out.length(ids.size());
+        ids.forEach(this::rawId);
     }
 
     private void id(StreamId id) {

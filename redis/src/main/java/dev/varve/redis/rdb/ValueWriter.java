@@ -41,7 +41,8 @@ public final class ValueWriter {
             }
             case STREAM -> {
                 Stream stream = new Stream(rows);
-                yield dump(StreamWriter.encoding(stream), () -> new StreamWriter(out, memory).write(stream));
+                Encoding encoding = StreamWriter.encoding(stream);
+                yield dump(encoding, () -> new StreamWriter(out, memory).write(stream, encoding));
             }
             case STRING -> throw new IllegalArgumentException("a string has no rows");
         };

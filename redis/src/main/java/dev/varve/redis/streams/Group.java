@@ -219,10 +219,12 @@ public final class Group {
         return consumer;
     }
 
-    private GroupConsumer ownerOf(Pending entry) {
-        GroupConsumer owner = Objects.requireNonNull(consumer(entry.consumer()), "a pending entry has no consumer");
-        changed.put(entry.consumer(), owner);
-        return owner;
+    private void takeFromOwner(Pending entry) {
+        if (!entry.isReleased()) {
+            GroupConsumer owner = Objects.requireNonNull(consumer(entry.consumer()), "a pending entry has no consumer");
+            changed.put(entry.consumer(), owner);
+            owner.pending.remove(entry.id());
+        }
     }
 
     /** Visits the saved consumers in the order of their names. */
@@ -264,24 +266,58 @@ public final class Group {
      */
     public void assign(
             StreamId id, @Nullable Pending before, GroupConsumer consumer, long deliveredMillis, long deliveries) {
-        byte[] value = new Pending(name, id, consumer.name(), deliveredMillis, deliveries).encode();
+        put(new Pending(name, id, consumer.name(), deliveredMillis, deliveries), before);
+        if (before == null || !before.belongsTo(consumer)) {
+            if (before != null) {
+                takeFromOwner(before);
+            }
+            consumer.pending.add(id);
+        }
+    }
+
+    /**
+     * Makes an entry pending without a consumer. Version 0.4 cannot read that, so the caller has required the level.
+     *
+     * @param before the entry as it is pending now, or null if it is not
+     */
+    public void release(StreamId id, @Nullable Pending before, long deliveries) {
+        put(new Pending(name, id, new byte[0], Pending.RELEASED, deliveries), before);
+        if (before != null) {
+            takeFromOwner(before);
+        }
+    }
+
+    private void put(Pending entry, @Nullable Pending before) {
         if (before == null) {
-            rows.add(pendingSuffix(id), value);
-            pending.add(id);
-            consumer.pending.add(id);
-            return;
+            rows.add(pendingSuffix(entry.id()), entry.encode());
+            pending.add(entry.id());
+        } else {
+            rows.put(pendingSuffix(entry.id()), entry.encode());
         }
-        rows.put(pendingSuffix(id), value);
-        if (!Arrays.equals(before.consumer(), consumer.name())) {
-            ownerOf(before).pending.remove(id);
-            consumer.pending.add(id);
+    }
+
+    /** Returns whether some pending entries belong to none of the saved consumers. Reads all consumers. */
+    public boolean hasReleasedEntries() {
+        long[] owned = {0};
+        if (pending.count > 0) {
+            forEachConsumer(consumer -> owned[0] += consumer.pendingCount());
         }
+        return owned[0] < pending.count;
+    }
+
+    /** Acknowledges an entry, and returns whether it was pending. */
+    public boolean acknowledge(StreamId id) {
+        Pending entry = pending(id);
+        if (entry != null) {
+            acknowledge(entry);
+        }
+        return entry != null;
     }
 
     public void acknowledge(Pending entry) {
         rows.remove(pendingSuffix(entry.id()), entry.encode().length);
         pending.remove(entry.id());
-        ownerOf(entry).pending.remove(entry.id());
+        takeFromOwner(entry);
     }
 
     /**
@@ -300,7 +336,7 @@ public final class Group {
         boolean fromStart = low.equals(ids.low);
         long[] seen = {0};
         Predicate<Pending> filter = entry -> {
-            if (consumer != null && !Arrays.equals(entry.consumer(), consumer.name())) {
+            if (consumer != null && !entry.belongsTo(consumer)) {
                 return true;
             }
             if (seen[0]++ == 0 && fromStart) {

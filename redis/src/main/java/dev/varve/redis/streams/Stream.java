@@ -187,6 +187,16 @@ public final class Stream {
         rows.scan(suffix(low), Layout.after(suffix(high)), descending, row -> visitor.test(Entry.of(row)));
     }
 
+    /** Like an ascending {@link #scan} that reads no values. */
+    public void scanIds(StreamId from, StreamId to, Predicate<StreamId> visitor) {
+        StreamId low = from.atLeast(first);
+        StreamId high = to.atMost(top);
+        if (length > 0 && !low.isAfter(high)) {
+            rows.scan(
+                    suffix(low), Layout.after(suffix(high)), false, row -> visitor.test(StreamId.endOf(row.suffix())));
+        }
+    }
+
     /** Returns the id of the entry that follows so many others, from an id on or from the top down. */
     private StreamId idAfter(long skipped, StreamId from, boolean descending) {
         StreamId[] found = {from};
@@ -211,6 +221,23 @@ public final class Stream {
                 topDeleted |= id.equals(top);
             }
         }
+        if (length < before) {
+            saveDeletion(firstDeleted, topDeleted);
+        }
+        return before - length;
+    }
+
+    /** Removes the entries from one existing entry to another. Like any trim, this leaves {@link #maxDeletedId}. */
+    public void trimRange(StreamId from, StreamId to) {
+        length -= rows.deleteRange(suffix(from), Layout.after(suffix(to)));
+        boolean hasFirst = from.equals(first);
+        boolean hasTop = to.equals(top);
+        first = hasFirst ? to : first; // The search for the new ends need not pass the removed entries.
+        top = hasTop ? from : top;
+        saveDeletion(hasFirst, hasTop);
+    }
+
+    private void saveDeletion(boolean firstDeleted, boolean topDeleted) {
         if (length == 0) {
             first = StreamId.MIN;
             top = StreamId.MIN;
@@ -222,10 +249,7 @@ public final class Stream {
                 top = length == 1 ? first : idAfter(0, first, true);
             }
         }
-        if (length < before) {
-            save();
-        }
-        return before - length;
+        save();
     }
 
     /** Removes the oldest entries until so many are left, and returns how many it has removed. */

@@ -39,7 +39,7 @@ final class CommandTable {
         plan("readwrite 1 0 0 0 fast,connection loading,stale,fast", ConnectionCommands::readwrite);
         add(RespCommand.of(
                 "client -2 0 0 0 slow - id:2,getname:2,setname:3,setinfo:4,info:2,list:-2,reply:3,no-evict:3,"
-                        + "no-touch:3,kill:-3,unblock:-3,tracking:-3,trackinginfo:2,caching:3,getredir:2",
+                        + "no-touch:3,kill:-3,unblock:-3,tracking:-3,trackinginfo:2,caching:3,getredir:2,capa:-3",
                 ConnectionCommands::client,
                 ConnectionCommands::thisClient));
         // Server

@@ -180,6 +180,7 @@ final class ConnectionCommands {
             case "KILL", "UNBLOCK" ->
                 throw new CommandException("ERR CLIENT " + subcommand + " cannot be part of a transaction");
             case "TRACKING", "TRACKINGINFO", "CACHING", "GETREDIR" -> TrackingCommands.plan(connection, arguments);
+            case "CAPA" -> Plan.reply(ReplyWriter::ok); // Any node takes every command, so none needs to redirect.
             case "REPLY" -> reply(session, arguments);
             default -> { // NO-EVICT and NO-TOUCH.
                 if (!arguments.is(2, "ON") && !arguments.is(2, "OFF")) {

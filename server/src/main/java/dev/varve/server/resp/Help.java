@@ -29,6 +29,8 @@ final class Help {
             """
             CACHING YES|NO
                 Track the keys of the next command despite OPTIN, or leave them out despite OPTOUT.
+            CAPA <capability> ...
+                Has no effect.
             GETNAME
                 Show the name of this connection.
             GETREDIR

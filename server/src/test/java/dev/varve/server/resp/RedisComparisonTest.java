@@ -84,6 +84,12 @@ class RedisComparisonTest {
         return families;
     }
 
+    /** These run only if they are chosen, since they need another program: Redis 8.8, or for locks Valkey 9.1. */
+    private static Map<String, Function<RandomFamily.Round, RandomFamily>> laterFamilies() {
+        return Map.of(
+                "conditions", RandomConditions::new, "references", RandomReferences::new, "locks", RandomLocks::new);
+    }
+
     @Test
     void eachFamilyRepliesAsRedisDoesAlsoInTransactionsAndScripts() throws Exception {
         compareFamilies(false);
@@ -113,7 +119,8 @@ class RedisComparisonTest {
                 if (name.equals("fields") && !expected.call("HTTL").contains("number of arguments")) {
                     continue; // Redis has them since 7.4.
                 }
-                var family = Objects.requireNonNull(families().get(name), "there is no family " + name);
+                var family = Objects.requireNonNull(
+                        families().getOrDefault(name, laterFamilies().get(name)), "there is no family " + name);
                 differences.addAll(comparison.differences(family, SEED, FAMILY_COMMANDS / (withEvents ? 2 : 1)));
             }
         } finally {

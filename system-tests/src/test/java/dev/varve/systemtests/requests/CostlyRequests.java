@@ -66,6 +66,9 @@ final class CostlyRequests {
             64 pfcount <$key>
             3 pfmerge $other <$key>
             3 bitop xor $other <$key>
+            3 bitop one $other <$key>
+            16 digest $key
+            2000 msetex $count <$key 1> ex 9000
             1 setrange $key 1000 $value
             1 setbit $key 2000000 1
             1 lcs $other $other
@@ -137,6 +140,9 @@ final class CostlyRequests {
             1 xread block 1000 streams $key $
             1 xreadgroup group 1 ann streams $key 0
             1 xautoclaim $key 1 bob 0 0 count 2000
+            2000 xnack $key 1 fail ids $count <1-1> force
+            2000 xackdel $key 1 acked ids $count <1-1>
+            2000 xdelex $key delref ids $count <1-1>
             1 spublish $key $value
             1 pubsub channels $text
             1 pubsub shardchannels $text

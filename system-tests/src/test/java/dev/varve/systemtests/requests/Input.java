@@ -10,7 +10,7 @@ import java.util.function.IntFunction;
  * @param prefix {@code $prefix}
  * @param value {@code $value}
  * @param text {@code $text}: a name, a secret, a script or a number
- * @param repeats how often a group in {@code <>} is repeated
+ * @param repeats {@code $count}: how often a group in {@code <>} is repeated
  */
 record Input(IntFunction<String> key, String other, String prefix, String value, String text, int repeats) {
 
@@ -46,6 +46,7 @@ record Input(IntFunction<String> key, String other, String prefix, String value,
             case "$key" -> key.apply(repetition);
             case "$value" -> value; // Without a copy, since it can be large.
             case "$text" -> text;
+            case "$count" -> Integer.toString(repeats);
             default ->
                 template.replace("$key", key.apply(repetition))
                         .replace("$other", other)

@@ -38,6 +38,7 @@ final class Requests {
             LOGIN client reply on
             LOGIN client no-evict on
             LOGIN client no-touch on
+            LOGIN client capa <$text>
             LOGIN client tracking on optin
             LOGIN client caching yes
             LOGIN client trackinginfo
@@ -161,6 +162,7 @@ final class Requests {
             READ getex $key
             READ mget <$key>
             READ strlen $key
+            READ digest $key
             READ getrange $key 0 -1
             READ substr $key 0 -1
             READ watch <$key>
@@ -175,6 +177,7 @@ final class Requests {
             WRITE incrby $key $text
             WRITE decrby $key $text
             WRITE incrbyfloat $key $text
+            WRITE increx $key byfloat $text ubound $text ex 100000
             WRITE eval $script 1 $key $value
             WRITE evalsha $sha 1 $key $value
             WRITE eval return(redis.call('set',ARGV[1],1)) 0 $key
@@ -184,6 +187,7 @@ final class Requests {
             WRITE setnx $key $value
             WRITE msetnx <$key $value>
             WRITE set $key $value ifeq $value
+            WRITE set $key $value ifne $value
             WRITE append $key $value
             WRITE setrange $key 4000000 $value
             WRITE copy $key $other replace
@@ -195,6 +199,9 @@ final class Requests {
             WRITE psetex $key 100000000 $value
             WRITE getset $key $value
             WRITE getdel $key
+            WRITE delifeq $key $value
+            WRITE delex $key ifne $value
+            WRITE msetex $count <$key $value> ex 100000
             WRITE mset <$key $value>
             WRITE del <$key>
             WRITE unlink <$key>

@@ -17,6 +17,7 @@ final class StreamRequests {
             READ bitfield_ro $key <get u8 0>
             READ lcs $key $other
             WRITE bitop xor $other <$key>
+            WRITE bitop one $other <$key>
             WRITE del $key $other
             WRITE xadd $key maxlen ~ 100 * <field $value>
             LOGIN xgroup help
@@ -33,6 +34,10 @@ final class StreamRequests {
             READ xinfo groups $key
             READ xinfo consumers $key 1
             LOGIN xinfo help
+            WRITE xnack $key 1 fail ids $count <1-1> force
+            WRITE xackdel $key 1 acked ids $count <1-1>
+            WRITE xdelex $key delref ids $count <1-1>
+            WRITE xtrim $key acked maxlen 0
             WRITE xack $key 1 <1-1>
             WRITE xgroup setid $key 1 0
             WRITE xgroup createconsumer $key 1 ann

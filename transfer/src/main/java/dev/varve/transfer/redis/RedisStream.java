@@ -100,9 +100,14 @@ final class RedisStream extends RedisCollection {
                         groups.getFirst(),
                         string(reply, 0),
                         string(reply, 1),
-                        before(now, as(Long.class, at(reply, 2))),
+                        deliveredAt(now, as(Long.class, at(reply, 2))),
                         as(Long.class, at(reply, 3))));
         };
+    }
+
+    /** An entry that {@code XNACK} has released has the idle time -1. Its item has the time 0. */
+    private static long deliveredAt(long nowMillis, long idleMillis) {
+        return idleMillis < 0 ? 0 : before(nowMillis, idleMillis);
     }
 
     private static long before(long nowMillis, long millis) {

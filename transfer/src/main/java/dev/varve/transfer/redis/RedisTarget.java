@@ -36,7 +36,9 @@ public final class RedisTarget implements AutoCloseable {
         /** Redis 7.0. */
         FUNCTIONS("FCALL"),
         /** Redis 7.4 and Valkey 9. */
-        FIELD_DEADLINES("HPEXPIREAT");
+        FIELD_DEADLINES("HPEXPIREAT"),
+        /** Redis 8.8: pending entries without a consumer. */
+        RELEASED_ENTRIES("XNACK");
 
         private final String command;
 

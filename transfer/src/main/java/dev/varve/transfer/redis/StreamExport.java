@@ -3,6 +3,7 @@ package dev.varve.transfer.redis;
 import static dev.varve.transfer.redis.RedisCollection.strings;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import dev.varve.redis.StreamItems;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.redis.RedisTarget.Feature;
 import java.util.ArrayList;
@@ -10,6 +11,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 
 /**
@@ -113,11 +115,19 @@ final class StreamExport {
         }
     }
 
+    /** Without {@code XNACK}, a released entry goes to the consumer with the empty name, and is idle since 1970. */
     private void claim(List<byte[]> pending) {
-        List<Object> words = new ArrayList<>(List.of("XCLAIM", key.name(), pending.get(1), pending.get(3), 0));
-        words.addAll(List.of(pending.get(2), "TIME", pending.get(4), "RETRYCOUNT", pending.get(5), "FORCE", "JUSTID"));
+        byte[] group = pending.get(1);
+        byte[] id = pending.get(2);
+        List<Object> words = new ArrayList<>(
+                StreamItems.isReleased(pending) && target.has(Feature.RELEASED_ENTRIES)
+                        ? List.of("XNACK", key.name(), group, "FAIL", "IDS", 1, id)
+                        : List.of(
+                                "XCLAIM", key.name(), group, pending.get(3), 0, id, "TIME", pending.get(4), "JUSTID"));
+        words.addAll(List.of("RETRYCOUNT", pending.get(5), "FORCE"));
         target.send(key, strings(words.toArray()), reply -> {
-            if (reply instanceof List<?> claimed && claimed.isEmpty() && !hasLoss) {
+            boolean isLost = reply instanceof List<?> claimed ? claimed.isEmpty() : Objects.equals(reply, 0L);
+            if (isLost && !hasLoss) {
                 hasLoss = true;
                 reportLoss.run();
             }
