@@ -89,7 +89,10 @@ final class Rewriter {
     private List<List<byte[]>> plain(String name, List<byte[]> words) {
         return switch (name) {
             case "SET" -> List.of(withOptions(words, 3));
-            case "GETEX", "HGETEX", "HSETEX" -> List.of(withOptions(words, 2));
+            case "GETEX", "INCREX" -> List.of(withOptions(words, 2));
+            case "HGETEX" -> List.of(withOptions(withListLast(words, 2, "FIELDS", 1), 2));
+            case "HSETEX" -> List.of(withOptions(withListLast(words, 2, "FIELDS", 2), 2));
+            case "DELEX", "DELIFEQ" -> List.of(of("DEL", words.get(1)));
             case "SETEX", "PSETEX" ->
                 List.of(of(
                         "SET", words.get(1), words.get(3), "PXAT", far(name.equals("SETEX") ? "EX" : "PX", words, 2)));
@@ -99,7 +102,10 @@ final class Rewriter {
                 List.of(of("PEXPIREAT", words.get(1), far(unit(name), words, 2)));
             // Valkey also names the fields for which the condition did not hold, so it stays.
             case "HEXPIRE", "HPEXPIRE", "HEXPIREAT", "HPEXPIREAT" ->
-                List.of(joined(of("HPEXPIREAT", words.get(1), far(unit(name), words, 2)), words, 3));
+                List.of(joined(
+                        of("HPEXPIREAT", words.get(1), far(unit(name), words, 2)),
+                        withListLast(words, 3, "FIELDS", 1),
+                        3));
             case "RESTORE" -> restore(words);
             case "XADD", "XTRIM" -> List.of(withExactTrim(words));
             case "RESTORE-ASKING" ->
@@ -140,7 +146,30 @@ final class Rewriter {
         return result;
     }
 
-    /** {@code MSETEX count key value ... options}, which Varve does not have. */
+    /** Redis 8 also takes options behind a counted list, such as {@code FIELDS 2 a b}. This moves them before it. */
+    private static List<byte[]> withListLast(List<byte[]> words, int first, String keyword, int width) {
+        int start = indexOf(words, first, keyword);
+        int end = endOfList(words, start, width);
+        return joined(joined(words.subList(0, start), words, end), words.subList(0, end), start);
+    }
+
+    private static int indexOf(List<byte[]> words, int first, String keyword) {
+        int index = first;
+        while (!has(words, index, keyword)) {
+            index++;
+        }
+        return index;
+    }
+
+    private static int endOfList(List<byte[]> words, int start, int width) {
+        long count = number(words.get(start + 1));
+        if (count < 1 || count > (words.size() - start - 2) / width) {
+            throw CommandException.syntax();
+        }
+        return start + 2 + (int) count * width;
+    }
+
+    /** {@code MSETEX count key value ... options}. As single steps, its keys may lie in any number of shards. */
     private List<List<byte[]>> eachSet(List<byte[]> words) {
         int end = Math.toIntExact(2 + 2 * number(words.get(1)));
         List<List<byte[]>> sets = new ArrayList<>();
@@ -195,7 +224,7 @@ final class Rewriter {
         while (i < words.size()) {
             String option = upper(words.get(i));
             int kept = switch (option) {
-                case "NOMKSTREAM" -> 1;
+                case "NOMKSTREAM", "DELREF", "ACKED" -> 1;
                 case "MAXLEN", "MINID" -> upper(words.get(i + 1)).matches("[=~]") ? 3 : 2;
                 default -> 0;
             };
@@ -224,6 +253,10 @@ final class Rewriter {
                 pieces(words, 2, 1);
             case "HSET", "HMSET" -> pieces(words, 2, 2);
             case "XACK" -> pieces(words, 3, 1);
+            case "HPEXPIREAT", "HPERSIST", "HGETEX", "HGETDEL" -> countedPieces(words, 2, "FIELDS", 1);
+            case "HSETEX" -> countedPieces(words, 2, "FIELDS", 2);
+            case "XDELEX" -> countedPieces(words, 2, "IDS", 1);
+            case "XACKDEL", "XNACK" -> countedPieces(words, 3, "IDS", 1);
             case "ZADD" -> {
                 int first = 2;
                 while (ZADD_OPTIONS.contains(upper(words.get(first)))) {
@@ -233,6 +266,18 @@ final class Rewriter {
             }
             default -> List.of(words);
         };
+    }
+
+    /** Splits only a command that is too long for a script. Stored positions count any other as one step. */
+    private static List<List<byte[]>> countedPieces(List<byte[]> words, int first, String keyword, int width) {
+        if (words.size() <= WORDS_MAX) {
+            return List.of(words);
+        }
+        List<byte[]> ordered = withListLast(words, first, keyword, width);
+        int count = indexOf(ordered, first, keyword) + 1;
+        List<List<byte[]>> pieces = pieces(ordered, count + 1, width);
+        pieces.forEach(piece -> piece.set(count, Numbers.text((piece.size() - count - 1) / width)));
+        return pieces;
     }
 
     /** Repeats the first words before each piece of the others, which come in groups of a width. */

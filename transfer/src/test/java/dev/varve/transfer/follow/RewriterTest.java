@@ -57,6 +57,13 @@ class RewriterTest {
             PEXPIREAT a 9223372036854775807 | PEXPIREAT p:a 9223372036854775807
             HPEXPIREAT h 1800000000007 nx fields 2 a ex | HPEXPIREAT p:h +7 nx fields 2 a ex
             hsetex h fnx PXAT 1800000000007 fields 1 ex 1 | hsetex p:h PXAT +7 fields 1 ex 1
+            HPEXPIREAT h 1800000000007 FIELDS 2 nx fields GT | HPEXPIREAT p:h +7 GT FIELDS 2 nx fields
+            HSETEX h FIELDS 1 ex 1 FXX PXAT 1800000000007 | HSETEX p:h PXAT +7 FIELDS 1 ex 1
+            hgetex h fields 1 a ex 5 | hgetex p:h PXAT +5000 fields 1 a
+            delex a | DEL p:a
+            delifeq a 1 | DEL p:a
+            xtrim s maxlen = 150 limit 100 delref | xtrim p:s maxlen = 150 delref
+            xadd s acked maxlen = 1 limit 10 1-0 a 1 | xadd p:s acked maxlen = 1 1-0 a 1
             restore a 5 bytes idletime 3 | RESTORE p:a +5 bytes REPLACE ABSTTL
             restore a 0 bytes absttl | RESTORE p:a 0 bytes REPLACE ABSTTL
             xadd s maxlen = 1 limit 10 idmp p i 1-0 limit 1 | xadd p:s maxlen = 1 1-0 limit 1
@@ -89,6 +96,8 @@ class RewriterTest {
             0 | set a | unknown form
             0 | expire a soon | unknown form
             0 | hset a f | unknown form
+            0 | hsetex h fields 2 a 1 | unknown form
+            0 | hpexpireat h 5 nx | unknown form
             16 | set a 1 | its database 16
             """)
     void refusesWhatVarveCannotRepeat(int database, String command, String reason) {
@@ -105,6 +114,9 @@ class RewriterTest {
         assertThat(steps(FIRST, 0, "rpush l" + (" " + "x".repeat(400_000)).repeat(3)))
                 .extracting(step -> step.words().size())
                 .containsExactly(4, 3);
+        assertThat(rewritten(FIRST, 0, "hsetex h fields 4500" + " f v".repeat(4500) + " keepttl")
+                        .replace(" f v", ""))
+                .isEqualTo("hsetex h keepttl fields 1000; ".repeat(4) + "hsetex h keepttl fields 500");
     }
 
     @Test
