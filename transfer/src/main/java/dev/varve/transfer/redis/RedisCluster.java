@@ -43,7 +43,7 @@ public record RedisCluster(Map<RedisAddress, List<String>> masters) {
             return flags.contains("myself");
         }
 
-        /** Prefers the host name, which certificates usually have, to the IP address. */
+        /** Prefers the host name, which certificates usually have, to the IP address. Keeps the database. */
         RedisAddress address(RedisAddress given) {
             if (isAnswering()) {
                 return given;
@@ -52,11 +52,11 @@ public record RedisCluster(Map<RedisAddress, List<String>> masters) {
             String place = parts[0].replaceFirst("@.*", "");
             int colon = place.lastIndexOf(':');
             String host = parts.length > 1 && !parts[1].isEmpty() ? parts[1] : place.substring(0, colon);
-            int port = Integer.parseInt(place.substring(colon + 1));
-            if (host.isEmpty() || port == 0) {
+            RedisAddress address = given.at(host, place.substring(colon + 1));
+            if (address == null) {
                 throw new TransferException(given + " does not know the address of a master of its Redis Cluster.");
             }
-            return new RedisAddress(given.tls(), host, port, 0, given.user(), given.password());
+            return address;
         }
     }
 
@@ -133,7 +133,14 @@ public record RedisCluster(Map<RedisAddress, List<String>> masters) {
     }
 
     private static List<Node> nodes(RedisConnection redis) throws IOException {
-        String text = redis.call("CLUSTER", "NODES") instanceof byte[] bytes ? new String(bytes, UTF_8) : "";
+        Object reply = redis.ask("CLUSTER", "NODES");
+        if (reply instanceof RedisConnection.Refusal refusal) {
+            if (refusal.message().matches("(?s)(LOADING|BUSY) .*")) { // Another node, or a later attempt, may answer.
+                throw new IOException(refusal.message());
+            }
+            throw RedisConnection.refused(refusal);
+        }
+        String text = reply instanceof byte[] bytes ? new String(bytes, UTF_8) : "";
         return text.lines().map(Node::parse).toList();
     }
 

@@ -20,6 +20,8 @@ class RedisAddressTest {
                 "redis://:a@b/c:d#?@[::1]:7/12, redis://[::1]:7/12, -, a@b/c:d#?",
                 "valkey://h/2, redis://h:6379/2, -, else",
                 "valkeys://u:p@h, rediss://h:6379/0, u, p",
+                "'redis+sentinel://u:p@a,[::1]:7/shop', 'redis+sentinel://a:26379,[::1]:7/shop/0', u, p",
+                "valkeys+sentinel://a/0/3, rediss+sentinel://a:26379/0/3, -, else",
                 "redis://secret@h, redis://h:6379/0, -, secret",
                 "redis://u:@h, redis://h:6379/0, u, else"
             })
@@ -47,5 +49,13 @@ class RedisAddressTest {
                 .hasMessageContaining("redis://HOST:PORT/DB")
                 .message()
                 .doesNotContain("secret");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"a", "a/", "a,/shop", "a:0/shop", "a/shop/x", "/shop"})
+    void sentinelsNeedTheirPlacesAndTheNameOfTheMaster(String rest) {
+        assertThatThrownBy(() -> RedisAddress.parse("redis+sentinel://" + rest, null))
+                .isInstanceOf(InvalidOptionException.class)
+                .hasMessageContaining("redis+sentinel://HOST:PORT,HOST:PORT/NAME/DB");
     }
 }
