@@ -10,7 +10,6 @@ import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisInfo;
 import dev.varve.transfer.redis.RedisSource;
 import java.io.IOException;
-import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
@@ -28,8 +27,16 @@ final class Follower implements AutoCloseable {
     /** How often an idle follower looks whether it is to stop. */
     private static final Duration LOOK = Duration.ofMillis(100);
 
-    /** The default of Redis's repl-timeout. A master pings every 10 s. */
-    private static final Duration SILENCE_MAX = Duration.ofSeconds(60);
+    /** After this silence it asks whether its master was replaced. A lost machine closes no connection. */
+    private static final long DOUBT_NANOS = Duration.ofSeconds(3).toNanos();
+
+    /** Each copy makes Redis fork, so it gives up after so many in a row. */
+    private static final int COPIES_MAX = 3;
+
+    /** A row of copies ends when the target is up to date this long after the last one. */
+    private static final long SETTLED_NANOS = Duration.ofMinutes(10).toNanos();
+
+    private static final String PROMOTED = " If a replica was promoted, repeat the command with its address.";
 
     private final Move move;
     private final Masters masters;
@@ -43,7 +50,12 @@ final class Follower implements AutoCloseable {
     private final Outage outage;
     private final Lag lag = new Lag();
 
-    private volatile @Nullable RedisConnection connection;
+    private int copies;
+    private long copiedAt;
+
+    /** The link, or the connection while that is opened. */
+    private volatile Runnable disconnect = () -> {};
+
     private volatile boolean isClosed;
 
     /** The master whose commands are being applied; null at other times. */
@@ -72,8 +84,12 @@ final class Follower implements AutoCloseable {
                     return;
                 } catch (IOException e) {
                     String trouble = "Cannot follow " + masters.name(slots) + ": " + RedisSource.describe(e) + ".";
-                    if (isClosed || !outage.pause(trouble)) {
+                    if (isClosed) {
                         throw new TransferException(trouble, e);
+                    } else if (copies >= COPIES_MAX && replay.position() == null) {
+                        throw tooManyCopies();
+                    } else if (!outage.pause(trouble)) {
+                        throw new TransferException(masters.mayChange() ? trouble : trouble + PROMOTED, e);
                     }
                 }
             }
@@ -87,12 +103,10 @@ final class Follower implements AutoCloseable {
         try {
             RedisAddress master = masters.find(slots);
             try (RedisConnection redis = masters.connect(master)) {
-                connection = redis;
-                if (isClosed) {
-                    throw new IOException("the import has ended");
-                }
+                closeAtEnd(redis::close);
                 RedisInfo info = RedisInfo.of(redis, master);
-                try (ReplicaLink link = ReplicaLink.open(redis, master, replay.position())) {
+                try (ReplicaLink link = ReplicaLink.open(redis, master, replay.position(), move.display()::say)) {
+                    closeAtEnd(link::close);
                     outage.answered();
                     synchronize(replay, link, info);
                     unlock();
@@ -105,6 +119,20 @@ final class Follower implements AutoCloseable {
         }
     }
 
+    private void closeAtEnd(Runnable close) throws IOException {
+        disconnect = close;
+        if (isClosed) {
+            throw new IOException("the import has ended");
+        }
+    }
+
+    private TransferException tooManyCopies() {
+        return new TransferException(masters.name(slots) + " has dropped this replica during or soon after "
+                + COPIES_MAX + " copies in a row. Each copy makes it fork, so the import gives up. If its log names"
+                + " the output buffer of a replica, raise client-output-buffer-limit for replicas and"
+                + " repl-backlog-size. Or repeat the command when Redis has fewer writes, or stop the writers first.");
+    }
+
     private void unlock() {
         while (copying.isHeldByCurrentThread()) {
             copying.unlock();
@@ -114,11 +142,13 @@ final class Follower implements AutoCloseable {
     private void synchronize(Replay replay, ReplicaLink link, RedisInfo info) throws IOException {
         Position position = replay.position();
         if (link.hasSnapshot() || position == null) {
-            if (position != null) {
+            if (++copies > COPIES_MAX) {
+                throw tooManyCopies();
+            } else if (position != null) {
                 move.display()
                         .say(info.address() + " no longer has the next commands, so the copy starts again, and the"
-                                + " former one is deleted. If Redis was not restarted, raise its repl-backlog-size and"
-                                + " its client-output-buffer-limit for replicas.");
+                                + " former one is deleted. If Redis was not restarted or replaced, raise its"
+                                + " repl-backlog-size and its client-output-buffer-limit for replicas.");
             }
             copying.lock();
             copy(replay, link, info);
@@ -154,6 +184,7 @@ final class Follower implements AutoCloseable {
         }
         link.endSnapshot();
         replay.endCopy(link.history(), link.offset());
+        copiedAt = ticker.nanos();
         move.display()
                 .say("Copied " + Wording.count(keys, "key") + masters.of(slots) + " in "
                         + Wording.elapsed(ticker.nanos() - started) + ".");
@@ -165,10 +196,10 @@ final class Follower implements AutoCloseable {
         streaming = master;
         long end = -1;
         long flushedAt = ticker.nanos();
-        int idleLooks = 0;
+        long heardAt = flushedAt;
         while (true) {
             if (end < 0 && isStopping.getAsBoolean()) {
-                end = end(master, link);
+                end = end(link);
             }
             if (end >= 0 && replay.offset() >= end) {
                 replay.flush();
@@ -180,19 +211,23 @@ final class Follower implements AutoCloseable {
                 if (!replay.isInTransaction() && (!hasMore || ticker.nanos() - flushedAt > BATCH_NANOS)) {
                     replay.flush();
                     flushedAt = ticker.nanos();
+                    copies = !hasMore && flushedAt - copiedAt > SETTLED_NANOS ? 0 : copies;
                 }
             }
             acknowledge(replay, link);
             if (hasMore || link.awaitCommand(LOOK)) {
-                idleLooks = 0;
                 replay.accept(link.next(), link.offset());
-            } else if (++idleLooks > SILENCE_MAX.dividedBy(LOOK)) {
-                throw new SocketTimeoutException("it is silent");
+                heardAt = ticker.nanos();
+            } else if (masters.mayChange() && ticker.nanos() - heardAt > DOUBT_NANOS) {
+                if (isReplaced(link)) {
+                    throw new IOException("it has a new master");
+                }
+                heardAt = ticker.nanos();
             }
         }
     }
 
-    private void acknowledge(Replay replay, ReplicaLink link) throws IOException {
+    private void acknowledge(Replay replay, ReplicaLink link) {
         Position position = replay.position();
         if (position != null && position.offset() > link.acknowledged()) {
             lag.applied(ticker.nanos(), position.offset());
@@ -200,16 +235,33 @@ final class Follower implements AutoCloseable {
         }
     }
 
-    /** Asks the master for its offset now. */
-    private long end(RedisAddress master, ReplicaLink link) throws IOException {
-        try (RedisConnection redis = masters.connect(master)) {
-            RedisInfo info = RedisInfo.of(redis, master);
-            info.requireData();
-            if (!info.fields().getOrDefault("master_replid", link.history()).equals(link.history())) {
-                throw new IOException("it was restarted or replaced");
-            }
-            return Masters.offset(info);
+    /** Asks for the offset of the present master. The link may still lead to a former one. */
+    private long end(ReplicaLink link) throws IOException {
+        RedisInfo info = presentMaster();
+        info.requireData();
+        if (!leadsTo(link, info)) {
+            throw new IOException("it was restarted or replaced");
         }
+        return Masters.offset(info);
+    }
+
+    private boolean isReplaced(ReplicaLink link) {
+        try {
+            return !leadsTo(link, presentMaster());
+        } catch (IOException | TransferException e) { // The link may be sound. The end asks again.
+            return false;
+        }
+    }
+
+    private RedisInfo presentMaster() throws IOException {
+        RedisAddress master = masters.find(slots);
+        try (RedisConnection redis = masters.connect(master)) {
+            return RedisInfo.of(redis, master);
+        }
+    }
+
+    private static boolean leadsTo(ReplicaLink link, RedisInfo master) {
+        return master.fields().getOrDefault("master_replid", link.history()).equals(link.history());
     }
 
     /** Samples the master's offset. Returns the lag, or -1 if no commands are being applied. */
@@ -245,9 +297,6 @@ final class Follower implements AutoCloseable {
     public void close() {
         isClosed = true;
         stopSampling();
-        RedisConnection redis = connection;
-        if (redis != null) {
-            redis.close();
-        }
+        disconnect.run();
     }
 }

@@ -41,7 +41,7 @@ public final class Following {
     /** Returns when the move is finished. An interrupt of this thread, while it shows the lag, is a {@link #stop}. */
     public void run() {
         Masters masters = new Masters(address, connector);
-        if (move.begin(address.toString(), masters.slots())) {
+        if (move.begin(address.toString(), masters.slots(), masters::histories)) {
             if (masters.slots().size() > 1) {
                 move.display()
                         .say("This is a Redis Cluster. Import follows its "

@@ -7,6 +7,7 @@ import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisInfo;
 import dev.varve.transfer.redis.RedisSource;
 import java.io.IOException;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -20,7 +21,7 @@ final class Masters {
     private final RedisSource.Connector connector;
     private final boolean isCluster;
     private final List<Slots> slots;
-    private final List<RedisAddress> replicas;
+    private volatile List<RedisAddress> replicas;
     private volatile Map<Slots, RedisAddress> known;
 
     /** @throws TransferException if the source cannot be followed */
@@ -60,6 +61,30 @@ final class Masters {
         return slots;
     }
 
+    /** Whether a master can be replaced while its connection stays open. */
+    boolean mayChange() {
+        return isCluster || !address.sentinels().isEmpty();
+    }
+
+    /**
+     * Returns the replication ids by which the masters that answer can continue a stream. A replica that was promoted
+     * also has the id of its former master.
+     */
+    Set<String> histories() {
+        Set<String> histories = new HashSet<>();
+        for (RedisAddress master : known.values()) {
+            try (RedisConnection redis = connect(master)) {
+                Map<String, String> fields =
+                        RedisInfo.ofReplication(redis, master).fields();
+                histories.add(fields.getOrDefault("master_replid", ""));
+                histories.add(fields.getOrDefault("master_replid2", ""));
+            } catch (IOException e) {
+                // Its follower reports that it is away.
+            }
+        }
+        return histories;
+    }
+
     RedisConnection connect(RedisAddress master) throws IOException {
         return connector.connect(master);
     }
@@ -95,6 +120,7 @@ final class Masters {
                             + " command copies everything again.");
                 }
                 known = now;
+                replicas = RedisCluster.replicas(redis, node);
                 return;
             } catch (IOException e) {
                 failure = e;

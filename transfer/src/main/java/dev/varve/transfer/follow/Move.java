@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -106,18 +107,25 @@ public final class Move {
 
     // ---- The beginning ----
 
+    /** Begins the move of a source that has no replication ids. */
+    boolean begin(String source, List<Slots> masters) {
+        return begin(source, masters, Set::of);
+    }
+
     /**
      * Decides how to go on, and changes no key of the scope. Returns false if only the last step remains.
      *
      * @param source names the source, without blanks
+     * @param histories its replication ids, by which it is recognized at another address
      * @throws TransferException if the scope has keys that may not be deleted, or a quota that evicts
      */
-    synchronized boolean begin(String source, List<Slots> masters) {
+    synchronized boolean begin(String source, List<Slots> masters, Supplier<Set<String>> histories) {
         origin = source;
         Map<String, Position> stored = positions();
         others().requireNoneIn(scope.ranges());
         boolean isOwn = !stored.isEmpty()
-                && stored.values().stream().allMatch(at -> at.origin().equals(source));
+                && (stored.values().stream().allMatch(at -> at.origin().equals(source))
+                        || stored.values().stream().map(Position::history).anyMatch(histories.get()::contains));
         boolean isFinishing =
                 stored.values().stream().anyMatch(at -> at.history().equals(Position.FINISHING));
         isUnfinished = isOwn;
@@ -200,6 +208,11 @@ public final class Move {
     /** Returns the position that an earlier run has reached, if this run goes on there. */
     synchronized @Nullable Position resumed(Slots slots) {
         return resumed.get(stateKey(slots));
+    }
+
+    /** Names the source in the positions of this run. */
+    synchronized String origin() {
+        return origin;
     }
 
     /** Whether the scope had no keys at the beginning. */

@@ -43,11 +43,11 @@ final class Replay implements AutoCloseable {
             local at = redis.call('GET', state)
             if at == ARGV[2] then return 0 end
             if at ~= ARGV[1] then return -1 end
-            local words, pcall, unpack, type = ARGV, redis.pcall, unpack, type
+            local words, unpack, type = ARGV, unpack, type
             local i, last, done = 5, #words, 0
             while i <= last do
               local to = i + words[i]
-              local reply = pcall(unpack(words, i + 1, to))
+              local reply = apply(unpack(words, i + 1, to))
               if type(reply) == 'table' and reply.err then
                 redis.call('SET', state, words[3] .. string.format('%d', words[4] + done))
                 return {done, reply.err}
@@ -144,7 +144,7 @@ final class Replay implements AutoCloseable {
     /** Stores the position of the snapshot. */
     void endCopy(String newHistory, long newOffset) {
         try {
-            apply(List.of(), new Position(stored().origin(), newHistory, newOffset, database, datesFields, 0));
+            apply(List.of(), new Position(move.origin(), newHistory, newOffset, database, datesFields, 0));
         } catch (TransferException e) {
             // No position guards a copy, so this one may have overwritten newer data of another import.
             stored = move.reset(slots);
@@ -241,7 +241,7 @@ final class Replay implements AutoCloseable {
 
     /** @param steps those of the command behind the offset that are accepted, too */
     private void flush(int steps) {
-        Position next = new Position(stored().origin(), history, offset, database, datesFields, steps);
+        Position next = new Position(move.origin(), history, offset, database, datesFields, steps);
         boolean awaitsStep = skippedSteps > 0 || (batch.isEmpty() && stored().ticket() != null);
         if (!awaitsStep && !next.equals(stored)) {
             apply(batch, next);
@@ -323,7 +323,7 @@ final class Replay implements AutoCloseable {
         }
         keys.put(ByteBuffer.wrap(stateKey), stateKey);
         Position at = stored();
-        List<byte[]> command = Rewriter.of("EVAL", SCRIPT, keys.size());
+        List<byte[]> command = Rewriter.of("EVAL", TiedMembers.script(SCRIPT, steps), keys.size());
         command.addAll(keys.values());
         command.addAll(
                 Rewriter.of(at.text(), next.text(), at.plus(0, datesFields).stem(), at.steps()));

@@ -3,9 +3,10 @@
  *
  * <pre>
  * Following   all masters of a source: the lag, and the end      AofImport   the files of a log
- * Follower    one master, over a ReplicaLink
+ * Follower    one master, over a ReplicaLink                     Spool       what has arrived, and waits
  * Replay      a snapshot, and then commands, in the same write as their Position
  * Rewriter    what Varve gets for a command                      Ticket      a step that is too large to span shards
+ * TiedMembers pops that select the same members as in Redis
  * Move        the target: its Scope, the state of the move, and the LastStep
  * </pre>
  *
