@@ -125,6 +125,16 @@ class LauncherTest {
         assertThat(heap(environment, "server", "--memory=512MiB")).isEqualTo("-Xmx192m");
     }
 
+    /** Its nodes get the options of its JVM. */
+    @Test
+    void aDevClusterHasTheHeapOfAServer() throws Exception {
+        assertThat(heap(Map.of("VARVE_MEMORY", "512MiB"), "dev-cluster")).isEqualTo("-Xmx192m");
+        Path config = Files.writeString(directory.resolve("varve.yaml"), "memory: 256MiB\n");
+        assertThat(launch(Map.of("VARVE_CONFIG", config.toString()), "dev-cluster"))
+                .contains("-Xmx96m", "-XX:CICompilerCount=2");
+        assertThat(launch(Map.of(), "dev-cluster")).contains("-Xms32m");
+    }
+
     @Test
     void withoutABudgetOrAServerTheJvmDecides() throws Exception {
         assertThat(heap(Map.of(), "server")).isEmpty();
