@@ -10,11 +10,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Remembers where cursors have passed many deleted keys, so that later cursors can seek past them. A sorted set that
- * is trimmed after each addition has such a stretch below its lowest member, and each trim would pass it.
+ * is trimmed after each addition has such a stretch below its lowest member, and each trim would pass it. So would each
+ * scan of a client that deletes its first page, and begins again.
  *
  * <p>A stretch describes all memtables and tables as of one revision. It belongs to the memtable that gets the later
  * entries. So the next reader brings it up to date from that memtable's list of arrivals, and writers pay nothing.
- * Thread-safe.
+ * A reader of an earlier revision finds in the same list which keys it must not skip. Thread-safe.
  */
 public final class DeletedStretches {
 
@@ -103,6 +104,21 @@ public final class DeletedStretches {
             }
             return next == null ? low : KeyStretch.behind(next);
         }
+
+        /** Returns the border for a reader of an earlier revision. It also stops at keys that were deleted since. */
+        byte @Nullable [] borderAfter(byte[] key, boolean ascending, int earlierArrivals) {
+            byte[] border = borderAfter(key, ascending);
+            for (int i = earlierArrivals; i < arrivals && border != null; i++) {
+                int node = Nodes.address(nodes.arrival(i));
+                int toKey = nodes.compareKey(node, key, key.length);
+                int toBorder = nodes.compareKey(node, border, border.length);
+                if ((ascending ? toKey > 0 && toBorder < 0 : toKey < 0 && toBorder >= 0)
+                        && nodes.entry(node, false).isTombstone()) {
+                    border = ascending ? nodes.key(node) : KeyStretch.behind(nodes.key(node));
+                }
+            }
+            return border;
+        }
     }
 
     DeletedStretches(Memtable memtable, Nodes nodes) {
@@ -117,18 +133,26 @@ public final class DeletedStretches {
      *     since then
      * @param key the last deleted key
      * @param revision the visible revision that the cursor reads
+     * @param reports the number of the cursor's reports, this one included
      * @return the new start of an ascending range, or the new exclusive end of a descending one; null to go on
      */
     public synchronized byte @Nullable [] skip(
-            byte @Nullable [] earlier, byte[] key, boolean ascending, long revision) {
-        if (earlier == null && !isKnown(key)) {
+            byte @Nullable [] earlier, byte[] key, boolean ascending, long revision, long reports) {
+        Stretch around = stretchWith(key);
+        if (earlier == null && around == null) {
             return null;
         }
         byte[] from = earlier == null ? key : earlier;
         byte[] low = ascending ? from : key;
         byte[] high = ascending ? key : from;
         int arrivals = arrivalsUpTo(revision);
-        if (arrivals == 0 || hasNewer(low, high, revision)) { // Without arrivals, later entries may lie elsewhere.
+        if (arrivals == 0) { // Later entries may lie in an earlier memtable.
+            return null;
+        } else if (around != null && around.revision > revision) {
+            // Each report looks at the later arrivals again. Together they must cost less than passing the stretch.
+            boolean pays = (around.arrivals - arrivals) * reports <= ARRIVALS_FOR_EACH_KEY * around.deletedKeys;
+            return pays && memtable.hasEachChangeAfter(revision) ? around.borderAfter(key, ascending, arrivals) : null;
+        } else if (hasNewer(low, high, revision)) {
             return null;
         }
         Stretch joined = earlier == null ? null : new Stretch(low, high, revision, arrivals);
@@ -153,13 +177,13 @@ public final class DeletedStretches {
     }
 
     @GuardedBy("this")
-    private boolean isKnown(byte[] key) {
+    private @Nullable Stretch stretchWith(byte[] key) {
         for (Stretch known : stretches) {
             if (known.overlaps(key, key)) {
-                return true;
+                return known;
             }
         }
-        return false;
+        return null;
     }
 
     @GuardedBy("this")

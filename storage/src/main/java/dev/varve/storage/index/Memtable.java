@@ -286,6 +286,11 @@ public final class Memtable {
         return otherRevision > revision || candidate(BloomFilter.hash(indexKey, indexKey.length)) != 0;
     }
 
+    /** Returns whether each later change is an entry here, and neither a range tombstone nor in an earlier memtable. */
+    boolean hasEachChangeAfter(long revision) {
+        return otherRevision <= revision;
+    }
+
     /** The newest entry of a key whose revision is at most {@code maxRevision}, or null. */
     public @Nullable IndexEntry get(byte[] indexKey, long maxRevision) {
         return get(indexKey, BloomFilter.hash(indexKey, indexKey.length), maxRevision);

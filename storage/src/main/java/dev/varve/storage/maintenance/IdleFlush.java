@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
  * opening the store replays less. Smaller tables would cost more to merge than that is worth.
  * <li>The memtable hides much compared to the size of the tables, such as large deleted values. Their space can only be
  * freed after a flush. This is checked when nobody has written for a second, and every minute while there are writes.
- * <li>A cursor has passed many deleted rows in the memtable, as the reader of a queue does. The flush replaces them by
- * a range tombstone, which cursors skip. This happens at most once a second.
+ * <li>A cursor has passed many deleted rows or keys in the memtable, as the reader of a queue does. The flush replaces
+ * them by a range tombstone, which cursors skip. This happens at most once a second.
  * <li>The memtable has the first range tombstone since a split, which is usually its trim. Parent and child then free
  * their shared files at the same time.
  * </ul>

@@ -36,11 +36,11 @@ public final class RangeReader implements Closeable {
     /** A chunk ends at this size. A value that is longer is not read ahead: it is the first one of its own chunk. */
     private static final int CHUNK_BYTES = 256 << 10;
 
-    /** A reader that passes so many deleted rows in the active memtable asks for a flush. */
-    private static final int DELETED_ROWS_MAX = 4096;
+    /** A reader that passes so many deleted rows, or a run of so many keys, in the active memtable asks for a flush. */
+    private static final int UNFLUSHED_DELETES_MAX = 4096;
 
-    /** After so many deleted rows in a row, a reader may ask whether they belong to a known stretch. */
-    private static final int EARLY_REPORT_ROWS = 2;
+    /** After so many deleted keys in a row, a reader may ask whether they belong to a known stretch. */
+    private static final int EARLY_REPORT_KEYS = 2;
 
     private final VersionSet versions;
     private final Values values;
@@ -77,14 +77,16 @@ public final class RangeReader implements Closeable {
     private Consumer<IOException> onFailure = failure -> {};
     private boolean hidesHeads;
 
-    /** The number of deleted rows in the active memtable that this reader has passed. */
-    private int deletedRows;
+    /** The deletes in the active memtable that count toward {@link #UNFLUSHED_DELETES_MAX}. */
+    private int unflushedDeletes;
 
-    /** The number of deleted rows since the last row that exists, or since the last report of them. */
+    /** The number of deleted keys since the last key that exists, or since the last report of them. */
     private int deletedInARow;
 
-    /** The key of that report; null if a row has existed since. */
+    /** The key of that report; null if a key has existed since. */
     private byte @Nullable [] reported;
+
+    private long reports;
 
     /** False if the last report led to no skip. So scattered tombstones cost a reader only one early report. */
     private boolean reportsEarly = true;
@@ -355,7 +357,7 @@ public final class RangeReader implements Closeable {
         return false;
     }
 
-    /** Moves to the next entry, or past deleted rows that earlier readers have passed. */
+    /** Moves to the next entry, or past deleted keys that earlier readers have passed. */
     private boolean advance(Version version, VersionCursor all) throws IOException {
         byte[] border = isReportDue() ? skip(version, Arrays.copyOf(last, lastLength)) : null;
         if (border == null) {
@@ -365,12 +367,12 @@ public final class RangeReader implements Closeable {
     }
 
     private boolean isReportDue() {
-        return deletedInARow >= (reportsEarly && reported == null ? EARLY_REPORT_ROWS : DeletedStretches.STEP_KEYS);
+        return deletedInARow >= (reportsEarly && reported == null ? EARLY_REPORT_KEYS : DeletedStretches.STEP_KEYS);
     }
 
-    /** Reports the deleted rows up to a key. Returns the border to which the cursor may skip, or null. */
+    /** Reports the deleted keys up to a key. Returns the border to which the cursor may skip, or null. */
     private byte @Nullable [] skip(Version version, byte[] key) {
-        byte[] border = version.active().deletedStretches().skip(reported, key, ascending, revision);
+        byte[] border = version.active().deletedStretches().skip(reported, key, ascending, revision, ++reports);
         reported = key;
         reportsEarly = border != null;
         deletedInARow = 0;
@@ -446,9 +448,9 @@ public final class RangeReader implements Closeable {
     private int take(byte[] key, int length, IndexEntry entry, @Nullable Memtable unflushed) throws IOException {
         passed++;
         if (entry.isTombstone() || (ranges != null && ranges.covering(key, length) > entry.revision())) {
-            if (IndexKey.isRow(key, length)) {
+            if (key[0] != Frames.SYSTEM) {
                 deletedInARow++;
-                if (unflushed != null && ++deletedRows == DELETED_ROWS_MAX) {
+                if (unflushed != null && ++unflushedDeletes == UNFLUSHED_DELETES_MAX) {
                     unflushed.markSlow();
                 }
             }
@@ -456,6 +458,9 @@ public final class RangeReader implements Closeable {
         }
         deletedInARow = 0;
         reported = null;
+        if (!IndexKey.isRow(key, length)) {
+            unflushedDeletes = 0;
+        }
         if (hidesHeads && entry.attributes()) {
             return 0;
         }
