@@ -35,6 +35,12 @@ final class DumpCommands {
                 .write("restore", -4, Keys.FIRST, DumpCommands::restore, DENY_OOM, DANGEROUS);
     }
 
+    /** {@code MIGRATE} sends this form of {@code RESTORE} from a node of a Redis Cluster. */
+    static Family familyForClusters() {
+        return new Family("keyspace", ClusterLevel.VERSION_0_5)
+                .write("restore-asking", -4, Keys.FIRST, DumpCommands::restore, DENY_OOM, DANGEROUS);
+    }
+
     private static void dump(Call call, ReplyWriter out) {
         KeyView view = call.view();
         StoredValue value = view.get(call.key(1));

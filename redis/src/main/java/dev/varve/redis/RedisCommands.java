@@ -27,6 +27,7 @@ public final class RedisCommands {
         add(GeneralCommands.family());
         add(KeyCommands.family());
         add(DumpCommands.family());
+        add(DumpCommands.familyForClusters());
         add(KeySearch.family());
         add(ObjectCommands.family());
         add(Publishing.family());

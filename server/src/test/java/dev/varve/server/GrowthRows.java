@@ -122,7 +122,7 @@ final class GrowthRows {
             1 TTL hash | 1 PTTL hash | 1 EXPIRETIME hash | 1 PEXPIRETIME hash | 1 PERSIST hash | 1 KEYS *
             1 SCAN 0 COUNT 99 | 1 RANDOMKEY | 1 DBSIZE | 1 PING | 1 ECHO v | 1 TIME | 1 INFO | 1 PUBLISH hash v
             1 SPUBLISH hash v | N COPY set copy | 1 RENAME copy renamed | 1 RENAMENX renamed copy | 1 MOVE copy 1
-            N DUMP hash | - RESTORE hash 0 taken | 1 DELEX map
+            N DUMP hash | - RESTORE hash 0 taken | - RESTORE-ASKING hash 0 taken | 1 DELEX map
             1 DEL out5 | 1 UNLINK names | 1 ZREMRANGEBYRANK board 0 -1 | 1 LTRIM holes 1 0 | 1 FLUSHDB | 1 FLUSHALL
             """;
 

@@ -342,6 +342,17 @@ class RedisImportTest extends RedisFixture {
         assertThat(stored()).containsOnlyKeys("a");
     }
 
+    @Test
+    @Tag("proof")
+    void aNodeOfAClusterMigratesKeysToVarve() throws Exception {
+        RedisAddress node = startRedis("cluster-enabled yes", "cluster-port " + FreePort.find());
+        call(node, "CLUSTER ADDSLOTSRANGE 0 16383");
+        await(node, "CLUSTER INFO", "cluster_state:ok");
+        send(node, "RPUSH jobs a b", "EXPIRE jobs 9000", "MIGRATE 127.0.0.1 " + varve().port() + " jobs 0 30000");
+        assertThat(call(varve(), "LLEN jobs")).isEqualTo("2");
+        assertThat(Long.parseLong(call(varve(), "TTL jobs"))).isBetween(1L, 9000L);
+    }
+
     private String file(String name, String text) throws IOException {
         Path file = Files.writeString(directory.resolve(name), text);
         return Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"))

@@ -19,14 +19,14 @@ final class ScriptGlobals {
 
     private ScriptGlobals() {}
 
-    /** As in Redis, so that Redis can load every library that Varve has. */
+    /** As in Valkey. Redis can load each library too, unless it uses the name {@code server} while it is loaded. */
     private static Globals ofLibraries() {
         LuaTable redis = strict(RedisLibrary.createForLoad(), true);
         redis.put(
                 "register_function",
                 Builtin.many(frame -> ScriptRun.of(frame).registry(frame).add(frame)));
         LuaTable loading = strict(new LuaTable(), true);
-        loading.put("redis", redis);
+        putByBothNames(loading, redis);
         loading.freeze();
         LuaTable calling = create(true);
         calling.freeze();
@@ -41,7 +41,7 @@ final class ScriptGlobals {
     private static LuaTable create(boolean ofLibraries) {
         LuaTable globals = StandardLibrary.create();
         globals.put("pcall", Builtin.many(ScriptGlobals::protectedCall));
-        globals.put("redis", RedisLibrary.create());
+        putByBothNames(globals, RedisLibrary.create());
         globals.put("cjson", JsonLibrary.create());
         globals.put("cmsgpack", messagePack());
         globals.put("struct", StructLibrary.create());
@@ -54,6 +54,12 @@ final class ScriptGlobals {
         math.put(
                 "randomseed", Builtin.many(frame -> ScriptRun.of(frame).random().seed((int) frame.integer(1))));
         return strict(globals, ofLibraries);
+    }
+
+    /** Valkey calls the library {@code server}, and keeps the name of Redis. */
+    private static void putByBothNames(LuaTable globals, LuaTable library) {
+        globals.put("redis", library);
+        globals.put("server", library);
     }
 
     /** Makes it an error to read a name that a table lacks. */

@@ -14,6 +14,7 @@ import dev.varve.redis.Arguments;
 import dev.varve.redis.Call;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Database;
+import dev.varve.redis.MissingFeature;
 import dev.varve.redis.RedisCommand;
 import dev.varve.redis.RedisCommand.Flag;
 import dev.varve.redis.RedisCommands;
@@ -203,7 +204,9 @@ final class ScriptRun {
         } else if (NOT_ALLOWED.contains(call.shown(0).toLowerCase(Locale.ROOT))) {
             throw notAllowed();
         } else {
-            throw new CommandException("ERR Unknown Redis command called from script");
+            MissingFeature missing = MissingFeature.of(call.shown(0));
+            throw new CommandException("ERR Unknown Redis command called from script"
+                    + (missing == null ? "" : ", since " + missing.explanation()));
         }
     }
 

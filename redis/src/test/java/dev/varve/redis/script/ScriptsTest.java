@@ -74,6 +74,9 @@ class ScriptsTest {
             return redis.pcall('get') => -ERR Wrong number of args calling Redis command from script
             return redis.pcall('multi') => -ERR This Redis command is not allowed from script
             return {pcall(redis.call, 'nope')} => *2 _ $44 ERR Unknown Redis command called from script
+            return redis.pcall('FT.SEARCH') => -ERR Unknown Redis command called from script, since Varve does not support search indexes. Keep a Redis for them
+            return {server == redis, server.call('incr', 'visits'), server.pcall('get', 'visits')} => *3 :1 :1 $1 1
+            server.call = 1 => -ERR user_script:1: Attempt to modify a readonly table script: SHA, on @user_script:1.
             return redis.call('blpop', 'none', 0) => _
             redis.call('get', {}) => -ERR Lua redis lib command arguments must be strings or integers script: SHA, on @user_script:1.
             return io => -ERR user_script:1: Script attempted to access nonexistent global variable 'io' script: SHA, on @user_script:1.

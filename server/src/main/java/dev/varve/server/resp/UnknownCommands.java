@@ -2,9 +2,7 @@ package dev.varve.server.resp;
 
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
-import java.util.HashMap;
-import java.util.Locale;
-import java.util.Map;
+import dev.varve.redis.MissingFeature;
 
 /**
  * Refuses commands that Varve does not have. The error always begins as in Redis, because clients that probe for a
@@ -12,30 +10,13 @@ import java.util.Map;
  */
 final class UnknownCommands {
 
-    /** What Varve lacks, by the commands that need it. */
-    private static final Map<String, String> LEFT_OUT = new HashMap<>();
-
-    static {
-        add("moving keys to another server. Use DUMP and RESTORE", "restore-asking migrate");
-        add("swapping databases. Use MOVE or RENAME", "swapdb");
-        add("Redis's diagnostics. Use the metrics of the HTTP port", "debug pfdebug pfselftest");
-        add("Redis's replication. Use varve cluster", "replicaof slaveof sync psync replconf failover");
-        add("stopping the server by a command. Send it SIGTERM", "shutdown");
-    }
-
     private UnknownCommands() {}
-
-    private static void add(String missing, String commands) {
-        for (String command : commands.split(" ", -1)) {
-            LEFT_OUT.put(command, missing);
-        }
-    }
 
     static CommandException refusal(Arguments arguments) {
         String name = arguments.shown(0);
-        String missing = LEFT_OUT.get(name.toLowerCase(Locale.ROOT));
+        MissingFeature missing = MissingFeature.of(name);
         if (missing != null) {
-            return new CommandException("ERR unknown command '" + name + "', since Varve does not support " + missing);
+            return new CommandException("ERR unknown command '" + name + "', since " + missing.explanation());
         }
         StringBuilder first = new StringBuilder();
         for (int i = 1; i < arguments.size() && first.length() < Arguments.SHOWN_CHARACTERS_MAX; i++) {

@@ -68,6 +68,14 @@ class FunctionsTest extends WaitingFixture {
     }
 
     @Test
+    void aLibraryForValkeyUsesTheNameServer() throws Exception {
+        String library = returning("shop", "visit", "server.call('incr', 'visits')")
+                .replace("redis.register_function", "server.register_function");
+        assertThat(other.call("FUNCTION", "LOAD", library)).isEqualTo("$4 shop");
+        assertThat(call(other, "FCALL visit 0")).isEqualTo(":1");
+    }
+
+    @Test
     void changesAndCodeNeedAdminAndCallsTheRightsOfTheirUser() throws Exception {
         RedisSocket app = connectAs("app", "{'write':'app/'}");
         RedisSocket reader = connectAs("reader", "{'read':'app/'}");

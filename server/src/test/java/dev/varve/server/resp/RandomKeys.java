@@ -23,7 +23,7 @@ final class RandomKeys extends RandomFamily {
                 "DEL k k|UNLINK k|GETDEL k|GETEX k EX 9000|GETEX k PERSIST|GETEX k EXAT 5|GETEX k",
                 "EXPIRE k t|PEXPIRE k t c|EXPIREAT k 5|PEXPIREAT k 4000000000000|PERSIST k|FLUSHDB SYNC",
                 "RENAME k k|RENAMENX k k|COPY k k|COPY k k REPLACE|COPY k k DB 1 REPLACE|MOVE k 2",
-                "RESTORE k 0 d|RESTORE k 9000000 d REPLACE|RESTORE k 5 d REPLACE ABSTTL");
+                "RESTORE k 0 d|RESTORE k 9000000 d REPLACE|RESTORE k 5 d REPLACE ABSTTL|RESTORE-ASKING k 0 d");
     }
 
     @Override

@@ -127,6 +127,7 @@ final class CollectionRequests {
             WRITE geosearchstore $other $key fromlonlat 10 10 bybox 50000 50000 km
             READ dump $key
             WRITE restore $other 0 $dump replace
+            WRITE restore-asking $other 0 $dump replace
             WRITE del $key $other
             """;
 
