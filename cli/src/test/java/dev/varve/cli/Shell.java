@@ -12,10 +12,14 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Runs command lines in this process, and keeps what they print. */
 public final class Shell {
+
+    /** Gets the output and the errors of each command of any shell. */
+    public static volatile Consumer<String> observer = _ -> {};
 
     /** The variables that commands see. */
     public final Map<String, String> environment = new HashMap<>();
@@ -66,7 +70,9 @@ public final class Shell {
                 ticker,
                 outTerminal,
                 typed == null ? null : () -> typed);
-        return Main.execute(console, arguments);
+        int exitCode = Main.execute(console, arguments);
+        observer.accept(out() + err());
+        return exitCode;
     }
 
     /** Standard output, until its disk is full or its reader has gone. */

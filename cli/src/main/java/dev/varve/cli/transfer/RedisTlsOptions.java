@@ -10,6 +10,7 @@ import dev.varve.server.ClientCertificate;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisSource;
+import dev.varve.transfer.redis.ServerTrust;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -23,15 +24,15 @@ import java.util.stream.Collectors;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
-import javax.net.ssl.TrustManagerFactory;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** The client certificate for Redis. */
+/** The client certificate for Redis, and the name in the certificate of Redis. */
 final class RedisTlsOptions {
 
     private static final String CERTIFICATE = "--redis-tls-cert";
     private static final String KEY = "--redis-tls-key";
+    private static final String NAME = "--redis-tls-name";
 
     /** A file of authorities may also have other blocks, which the JDK's parser refuses. */
     private static final Pattern PEM_CERTIFICATE =
@@ -49,43 +50,55 @@ final class RedisTlsOptions {
             description = "Redis: private key (PEM, without a password) of " + CERTIFICATE + ".")
     private @Nullable Path key;
 
-    boolean isGiven() {
-        return certificate != null || key != null;
-    }
+    @Option(
+            names = NAME,
+            paramLabel = "NAME",
+            description = "Redis: the name that its certificate must have, if that is not the host of the address, as"
+                    + " through a tunnel. In a Redis Cluster it applies to every node.")
+    private @Nullable String name;
 
-    /** Returns what opens connections to Redis, and to the other nodes of its cluster. */
-    RedisSource.Connector connector(RedisAddress address, ConnectionOptions connection) {
-        SSLContext tls = tls(address, connection);
-        return node -> RedisConnection.open(node, tls, connection.timeout());
+    boolean isGiven() {
+        return certificate != null || key != null || name != null;
     }
 
     /**
-     * The TLS settings for Redis: the authorities of the connection, and the client certificate.
+     * Returns what opens connections to Redis, and to the other nodes of its cluster.
      *
-     * @return null for those of the JDK
      * @throws Usage if the options or their files are wrong
      */
-    private @Nullable SSLContext tls(RedisAddress address, ConnectionOptions connection) {
-        SSLContext withoutCertificate = connection.tls(); // This also checks the file of the authorities.
-        if (certificate == null && key == null) {
-            return withoutCertificate;
+    RedisSource.Connector connector(RedisAddress address, ConnectionOptions connection) {
+        boolean hasAuthorities = connection.tls() != null; // This also checks their file.
+        if ((certificate == null) != (key == null)) {
+            throw new Usage(CERTIFICATE + " and " + KEY + " must be given together.");
+        } else if (isGiven() && !address.tls()) {
+            throw new Usage(CERTIFICATE + ", " + KEY + " and " + NAME + " need a rediss:// address.");
+        } else if (name != null && name.isBlank()) {
+            throw new Usage(NAME + " takes a name from the certificate of Redis, such as cache.example.com.");
         }
-        if (certificate == null || key == null || !address.tls()) {
-            throw new Usage(CERTIFICATE + " and " + KEY + " must be given together, and need a rediss:// address.");
-        }
+        SSLContext tls = address.tls() ? tls(hasAuthorities ? connection : null) : null;
+        return node -> RedisConnection.open(node, tls, name == null ? node.host() : name, connection.timeout());
+    }
+
+    /** @param trusting names the authorities; null for those of the JDK */
+    private SSLContext tls(@Nullable ConnectionOptions trusting) {
         try {
-            KeyManager[] keys = ClientCertificate.keyManagers(
-                    CERTIFICATE, CredentialFile.text(CERTIFICATE, certificate), KEY, CredentialFile.hidden(KEY, key));
+            KeyManager[] keys = certificate == null || key == null
+                    ? null
+                    : ClientCertificate.keyManagers(
+                            CERTIFICATE,
+                            CredentialFile.text(CERTIFICATE, certificate),
+                            KEY,
+                            CredentialFile.hidden(KEY, key));
+            TrustManager trust = ServerTrust.of(trusting == null ? null : authorities(trusting), name);
             SSLContext context = SSLContext.getInstance("TLS");
-            context.init(keys, withoutCertificate == null ? null : authorities(connection), null);
+            context.init(keys, new TrustManager[] {trust}, null);
             return context;
         } catch (IOException | GeneralSecurityException e) {
-            throw new Usage("The client certificate for Redis cannot be used: " + e.getMessage() + ".");
+            throw new Usage("The certificates for Redis cannot be used: " + e.getMessage() + ".");
         }
     }
 
-    private static TrustManager[] authorities(ConnectionOptions connection)
-            throws IOException, GeneralSecurityException {
+    private static KeyStore authorities(ConnectionOptions connection) throws IOException, GeneralSecurityException {
         Path file = new Paths(connection.environment())
                 .convert(connection.variables().getOrDefault("VARVE_TLS_CA", ""));
         String pem = PEM_CERTIFICATE
@@ -99,8 +112,6 @@ final class RedisTlsOptions {
                 .generateCertificates(new ByteArrayInputStream(pem.getBytes(UTF_8)))) {
             trusted.setCertificateEntry("authority " + trusted.size(), each);
         }
-        TrustManagerFactory trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-        trust.init(trusted);
-        return trust.getTrustManagers();
+        return trusted;
     }
 }

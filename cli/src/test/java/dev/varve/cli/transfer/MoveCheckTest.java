@@ -39,14 +39,12 @@ class MoveCheckTest extends RedisFixture {
     @Test
     @Tag("proof")
     void whatWouldNotWorkIsListedWithItsRemedy() throws Exception {
-        RedisAddress redis =
-                startRedis("databases 20", "rename-command PSYNC \"\"", "user app on >s3cret ~app:* +@read +select");
+        RedisAddress redis = startRedis("databases 20", "user app on >s3cret ~app:* +@read +select");
         String url = as("default", redis);
         send(redis, "SET app:1 a", "RPUSH app:jobs a b", "CLIENT UNPAUSE", "CONFIG SET notify-keyspace-events Egx");
         run(ExitCode.OK, "import", url, "--check");
         assertThat(shell.out().replaceAll("\\s+", " "))
-                .contains(
-                        "would copy 2 keys", "'app:jobs' (list, 2 B)", "CLIENT UNPAUSE (1 call)", "2 users", "no PSYNC")
+                .contains("would copy 2 keys", "'app:jobs' (list, 2 B)", "CLIENT UNPAUSE (1 call)", "2 users")
                 .endsWith("Nothing needs action. ");
 
         send(redis, "SWAPDB 8 9", "SETRANGE big 9000000 x", "SADD " + "k".repeat(5000) + " a", "SET  empty");
@@ -62,14 +60,15 @@ class MoveCheckTest extends RedisFixture {
                         "warning eviction",
                         "warning events");
         assertThat(shell.out()).contains("SWAPDB (1 call)", "'big' (string, 8.6 MiB)", "--max-value-bytes");
-        assertThat(check(ExitCode.FAILED, as("app", redis))).containsExactly("error forbidden", "warning unchecked");
+        assertThat(check(ExitCode.FAILED, as("app", redis)))
+                .containsExactlyInAnyOrder("error forbidden", "warning unchecked", "warning follow-rights");
         assertThat(stored()).isEmpty();
     }
 
     /** The Redis of the other tests has no modules. */
     @Test
     void modulesAreFoundByTheirNamesCommandsAndKeys() throws Exception {
-        String calls = "cmdstat_JSON.SET:calls=1200,usec=1\r\ncmdstat_xdelex:calls=1\r\ncmdstat_swapdb:calls=0";
+        String calls = "cmdstat_JSON.SET:calls=1200,usec=1\r\ncmdstat_arset:calls=1\r\ncmdstat_swapdb:calls=0";
         Map<String, String> replies = Map.of(
                 "INFO commandstats", "$" + calls.length() + "\r\n" + calls,
                 "MODULE LIST", "*1\r\n*2\r\n$4\r\nname\r\n$6\r\nReJSON",
@@ -80,10 +79,11 @@ class MoveCheckTest extends RedisFixture {
                 Thread.ofVirtual().start(() -> answer(listener, replies));
             }
             assertThat(check(ExitCode.FAILED, "redis://127.0.0.1:" + listener.getLocalPort()))
-                    .containsExactly("error command", "error command", "error type", "warning module");
+                    .containsExactly(
+                            "error command", "error command", "error type", "warning module", "warning follow");
         }
         assertThat(shell.out())
-                .contains("JSON.SET (1,200 calls)", "XDELEX", "1 ReJSON-RL")
+                .contains("JSON.SET (1,200 calls)", "JSON documents", "ARSET", "support arrays", "1 ReJSON-RL")
                 .doesNotContain("SWAPDB");
     }
 }

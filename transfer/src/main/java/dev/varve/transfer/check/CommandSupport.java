@@ -1,6 +1,7 @@
 package dev.varve.transfer.check;
 
 import dev.varve.protocol.Finding.Severity;
+import dev.varve.redis.MissingFeature;
 import dev.varve.redis.RedisCommand;
 import dev.varve.redis.RedisCommands;
 import java.util.ArrayList;
@@ -41,35 +42,13 @@ public final class CommandSupport {
                     Stream.of(OF_SERVER.split("\\s")).flatMap(CommandSupport::names))
             .collect(Collectors.toUnmodifiableSet());
 
-    /** Why some commands are missing, and what to do. The last gap takes any command. */
-    enum Gap {
-        REPLICATION(
-                Severity.NOTE,
-                "replicaof|slaveof|p?sync|replconf|failover|cluster\\|.*|restore-asking",
-                "Varve replicates and divides its data by itself. Use 'varve cluster' and 'varve shards'."),
-        USERS(Severity.NOTE, "acl\\|.*", "Manage users with 'varve user'."),
-        OPERATION(
-                Severity.NOTE,
-                "shutdown|(config|module|commandlog|script)\\|.*|(pf)?debug|pfselftest|lolwut|client\\|(un)?pause",
-                "Usually operators and their tools send these. Check that no program depends on them."),
-        MIGRATE(Severity.WARNING, "migrate", "Move keys with DUMP and RESTORE, or with 'varve export'."),
-        SWAPDB(Severity.ERROR, "swapdb", "Change the programs to select the other database, or to use MOVE or RENAME."),
-        MODULES(
-                Severity.ERROR,
-                ".*\\..*",
-                "Varve has no modules. Keep a Redis for these programs, or change them to use the ordinary types."),
-        OTHERS(Severity.ERROR, ".*", "Change the programs to use the commands of Redis 7.4.");
+    /** What it means that programs send a command which Varve lacks, and what to do. */
+    record Gap(Severity severity, String remedy) {}
 
-        final Severity severity;
-        final String remedy;
-        private final String pattern;
-
-        Gap(Severity severity, String pattern, String remedy) {
-            this.severity = severity;
-            this.pattern = pattern;
-            this.remedy = remedy;
-        }
-    }
+    private static final Gap REPLICATION = new Gap(
+            Severity.NOTE, "Varve replicates and divides its data by itself. Use 'varve cluster' and 'varve shards'.");
+    private static final Gap OPERATION = new Gap(
+            Severity.NOTE, "Usually operators and their tools send these. Check that no program depends on them.");
 
     private CommandSupport() {}
 
@@ -90,11 +69,36 @@ public final class CommandSupport {
 
     /** Returns null for a command that Varve runs. */
     static @Nullable Gap gap(String command) {
-        return SUPPORTED.contains(command)
-                ? null
-                : Stream.of(Gap.values())
-                        .filter(gap -> command.matches(gap.pattern))
-                        .findFirst()
-                        .orElse(Gap.OTHERS);
+        if (SUPPORTED.contains(command)) {
+            return null;
+        }
+        MissingFeature feature = MissingFeature.of(command.replaceFirst("\\|.*", ""));
+        if (feature == null) {
+            return gapByName(command);
+        }
+        return switch (feature) {
+            case REPLICATION -> REPLICATION;
+            case DIAGNOSTICS, SHUTDOWN -> OPERATION;
+            case MIGRATION -> new Gap(Severity.WARNING, "Move keys with DUMP and RESTORE, or with 'varve export'.");
+            case SWAPPING ->
+                new Gap(Severity.ERROR, "Change the programs to select the other database, or to use MOVE or RENAME.");
+            default -> new Gap(Severity.ERROR, feature.explanation() + ".");
+        };
+    }
+
+    private static Gap gapByName(String command) {
+        if (command.startsWith("cluster|") || command.equals("client|import-source")) {
+            return REPLICATION;
+        } else if (command.startsWith("acl|")) {
+            return new Gap(Severity.NOTE, "Manage users with 'varve user'.");
+        } else if (command.matches("(config|module|script)\\|.*|lolwut|client\\|(un)?pause")) {
+            return OPERATION;
+        }
+        return new Gap(
+                Severity.ERROR,
+                command.contains(".")
+                        ? "Varve has no modules. Keep a Redis for these programs, or change them to use the ordinary"
+                                + " types."
+                        : "Change the programs to use the commands of Redis 7.4.");
     }
 }

@@ -134,7 +134,12 @@ public final class DataCheck {
         }
         String refusal = item.refusal();
         if (refusal != null) {
-            add("key", ERROR, refusal, "Import with --keep-going to leave it out.");
+            add(
+                    "key",
+                    ERROR,
+                    refusal,
+                    "Send Redis RENAME or DEL for that key. An import of a snapshot, or one without --follow, can"
+                            + " also leave it out with --keep-going.");
         } else if (part == null) {
             open = new Sized(item.key(), "string", item.valueBytes(), item.valueBytes());
         } else {

@@ -19,7 +19,7 @@ import dev.varve.transfer.redis.RedisSource;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.EnumMap;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
@@ -32,7 +32,10 @@ import org.jspecify.annotations.Nullable;
 /** Checks the used commands, the settings and the modules of a running Redis, or of all masters of a cluster. */
 public final class ServerCheck {
 
-    private static final Pattern CALLS = Pattern.compile("(?m)^cmdstat_([^:]+):calls=([0-9]{1,18})");
+    static final String ALL_DATABASES = "Add --all-databases, and let the address name no database.";
+
+    private static final Pattern CALLS =
+            Pattern.compile("(?m)^cmdstat_([^:]+):calls=([0-9]{1,18})(?:.*,failed_calls=([0-9]{1,18}))?");
 
     /** The default of {@code --max-connections}. */
     private static final int CONNECTIONS = 10_000;
@@ -58,13 +61,14 @@ public final class ServerCheck {
         for (RedisAddress node : check.servers(address, connector)) {
             try (RedisConnection redis = RedisSource.connect(connector, node)) {
                 RedisInfo info = RedisInfo.of(redis, node);
-                check.readCalls(redis, info);
+                Map<String, Long> calls = check.readCalls(redis, info);
+                calls.forEach((command, count) -> check.calls.merge(command, count, Long::sum));
                 check.figures(info);
                 check.databases(info, allDatabases);
                 check.events(redis);
                 check.modules(redis);
                 check.users(redis);
-                check.replication(redis);
+                check.findings.addAll(FollowCheck.run(redis, info, calls, allDatabases));
             }
         }
         check.commands();
@@ -103,13 +107,17 @@ public final class ServerCheck {
         return reply;
     }
 
-    private void readCalls(RedisConnection redis, RedisInfo info) throws IOException {
+    /** Counts only the calls that have succeeded. That leaves out probes, such as those of an earlier check. */
+    private Map<String, Long> readCalls(RedisConnection redis, RedisInfo info) throws IOException {
+        Map<String, Long> ofNode = new TreeMap<>();
         if (ask(redis, WARNING, "the used commands and the memory settings", "INFO", "commandstats")
                 instanceof byte[] text) {
             CALLS.matcher(new String(text, UTF_8))
                     .results()
-                    .forEach(line -> calls.merge(
-                            line.group(1).toLowerCase(Locale.ROOT), Long.valueOf(line.group(2)), Long::sum));
+                    .forEach(line -> ofNode.put(
+                            line.group(1).toLowerCase(Locale.ROOT),
+                            Long.parseLong(line.group(2))
+                                    - (line.group(3) == null ? 0 : Long.parseLong(line.group(3)))));
             if (info.isReplica()) {
                 add(
                         "replica",
@@ -124,10 +132,11 @@ public final class ServerCheck {
                         "Repeat the check when your rare jobs have run.");
             }
         }
+        return ofNode;
     }
 
     private void commands() {
-        Map<Gap, List<String>> missing = new EnumMap<>(Gap.class);
+        Map<Gap, List<String>> missing = new LinkedHashMap<>();
         calls.forEach((command, count) -> {
             Gap gap = CommandSupport.gap(command);
             if (gap != null && count > 0) {
@@ -138,9 +147,9 @@ public final class ServerCheck {
         });
         missing.forEach((gap, commands) -> add(
                 "command",
-                gap.severity,
+                gap.severity(),
                 "Redis has run commands that Varve does not have: " + String.join(", ", commands) + ".",
-                gap.remedy));
+                gap.remedy()));
     }
 
     private void figures(RedisInfo info) {
@@ -151,7 +160,11 @@ public final class ServerCheck {
                     WARNING,
                     "Redis evicts keys beyond " + Wording.size(info.number("maxmemory")) + " (" + policy
                             + "). Varve evicts only under a prefix with a quota, so a cache could fill its disk.",
-                    "After the switch, run 'varve quota set PREFIX --max SIZE --when-full evict' for the cache.");
+                    policy.startsWith("volatile-")
+                            ? "After the switch, run 'varve quota set PREFIX --max SIZE --when-full evict-expiring'."
+                                    + " Like this policy, it evicts only keys with a deadline."
+                            : "After the switch, run 'varve quota set PREFIX --max SIZE --when-full evict' for the"
+                                    + " cache. It evicts any key under that prefix.");
         }
         if (info.number("connected_clients") > CONNECTIONS) {
             add(
@@ -170,7 +183,7 @@ public final class ServerCheck {
                         "other-database",
                         NOTE,
                         "Database " + number + " has keys, which this command neither checks nor imports.",
-                        "Add --all-databases.");
+                        ALL_DATABASES);
             } else if (allDatabases && number >= Database.COUNT) {
                 add(
                         "database",
@@ -178,7 +191,8 @@ public final class ServerCheck {
                         "Database " + number + " has keys, but Varve has only the databases 0 to "
                                 + (Database.COUNT - 1) + ".",
                         "Import it into a free database, such as with '--prefix @redis-db/15/' and the address "
-                                + info.address().withDatabase(number) + ". Change its programs to select that one.");
+                                + info.address().withDatabase(number) + ". Change its programs to select that one."
+                                + " With --follow, each other database needs an import of its own too.");
             }
         }
     }
@@ -213,17 +227,6 @@ public final class ServerCheck {
                             "If no other finding names its commands or keys, it is probably unused.");
                 }
             }
-        }
-    }
-
-    /** Without its arguments, the command only shows whether it exists. */
-    private void replication(RedisConnection redis) throws IOException {
-        if (redis.ask("PSYNC") instanceof Refusal refusal && refusal.isUnknownCommand()) {
-            add(
-                    "follow",
-                    NOTE,
-                    "This Redis has no PSYNC, so --follow cannot work.",
-                    "Stop the writers for the import, or import an RDB file.");
         }
     }
 

@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 public record KeyMapping(byte[] prefix, boolean allDatabases) {
 
     static final String LOOKS_LIKE_OTHER_DATABASE = "Database 0 has a key that begins with " + Database.PREFIX
-            + ", which could replace a key of another database. Rename it in Redis; 'redis-cli --scan --pattern "
-            + Database.PREFIX + "\\*' finds it.";
+            + ", which could replace a key of another database. Rename it in Redis; 'redis-cli --scan --pattern \""
+            + Database.PREFIX + "*\"' finds it.";
 
     public byte[] key(int database, byte[] name) {
         byte[] key = prefix.length == 0 ? name : Prefix.add(prefix, name);

@@ -74,6 +74,12 @@ public final class RedisConnection implements AutoCloseable {
      */
     public static RedisConnection open(RedisAddress address, @Nullable SSLContext tls, Duration timeout)
             throws IOException {
+        return open(address, tls, address.host(), timeout);
+    }
+
+    /** The same for a server whose certificate has another name than the host of the address. */
+    public static RedisConnection open(
+            RedisAddress address, @Nullable SSLContext tls, String serverName, Duration timeout) throws IOException {
         Socket socket = new Socket();
         try {
             int timeoutMillis = Math.clamp(timeout.toMillis(), 1, Integer.MAX_VALUE);
@@ -81,7 +87,7 @@ public final class RedisConnection implements AutoCloseable {
             socket.setSoTimeout(timeoutMillis);
             socket.setTcpNoDelay(true);
             if (address.tls()) {
-                socket = encrypted(socket, address, tls);
+                socket = encrypted(socket, serverName, tls);
             }
             RedisConnection connection = new RedisConnection(socket);
             if (socket instanceof SSLSocket encrypted) {
@@ -104,12 +110,12 @@ public final class RedisConnection implements AutoCloseable {
         }
     }
 
-    private static Socket encrypted(Socket socket, RedisAddress address, @Nullable SSLContext tls) throws IOException {
+    private static Socket encrypted(Socket socket, String serverName, @Nullable SSLContext tls) throws IOException {
         SSLSocketFactory factory =
                 tls == null ? (SSLSocketFactory) SSLSocketFactory.getDefault() : tls.getSocketFactory();
-        SSLSocket encrypted = (SSLSocket) factory.createSocket(socket, address.host(), address.port(), true);
+        SSLSocket encrypted = (SSLSocket) factory.createSocket(socket, serverName, socket.getPort(), true);
         SSLParameters parameters = encrypted.getSSLParameters();
-        parameters.setEndpointIdentificationAlgorithm("HTTPS"); // The certificate must be one for this host.
+        parameters.setEndpointIdentificationAlgorithm("HTTPS"); // The certificate must have this name.
         encrypted.setSSLParameters(parameters);
         return encrypted;
     }
@@ -119,6 +125,9 @@ public final class RedisConnection implements AutoCloseable {
             encrypted.startHandshake();
             ask("PING"); // In TLS 1.3, only the first exchange shows whether the server has accepted the client.
         } catch (SSLException | SocketException | EOFException e) {
+            if (e.getCause() instanceof ServerTrust.OtherNameException otherName) {
+                throw new IOException(otherName.getMessage(), e);
+            }
             throw e.getCause() instanceof CertificateException ? e : new HandshakeRejectedException(e);
         }
     }

@@ -63,10 +63,30 @@ public record RedisInfo(RedisAddress address, Map<String, String> fields) {
         return has("role", "replica") || has("role", "slave");
     }
 
-    /** Returns a count; 0 if the server does not tell it. */
+    /** Whether the server is a Valkey. That also reports a version of Redis, which stays at 7.2. */
+    public boolean isValkey() {
+        return fields.containsKey("valkey_version") || has("server", "valkey");
+    }
+
+    /** Returns the server's own version, such as {@code 8.8.0}; nothing if it does not tell it. */
+    public String release() {
+        return fields.getOrDefault(
+                "valkey_version", fields.getOrDefault("redis_version", fields.getOrDefault("version", "")));
+    }
+
+    /** Returns the first number of the {@link #release}; 0 if that is unknown. */
+    public int majorVersion() {
+        return (int) Math.min(wholePart(release()), Integer.MAX_VALUE);
+    }
+
+    /** Returns a figure without its fraction; 0 if the server does not tell it. */
     public long number(String name) {
-        String value = fields.getOrDefault(name, "");
-        return value.matches("[0-9]{1,18}") ? Long.parseLong(value) : 0;
+        return wholePart(fields.getOrDefault(name, ""));
+    }
+
+    private static long wholePart(String value) {
+        String digits = value.split("\\.", 2)[0];
+        return digits.matches("[0-9]{1,18}") ? Long.parseLong(digits) : 0;
     }
 
     /** Whether the same process has answered both times. Varve has no ID of its process, but checks its cursors. */
