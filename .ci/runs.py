@@ -132,7 +132,7 @@ class Run:
         if "distribution" in suite.needed():
             environment["VARVE"] = str(PROGRAM)
         if suite.conda:  # These versions come first, even if the machine has others.
-            environment["PATH"] = f"{self.conda.prefix}/bin:{environment['PATH']}"
+            environment["PATH"] = f"{self.conda.prefixes[suite.conda]}/bin:{environment['PATH']}"
         return environment
 
     def share_time(self, batch: list[Suite], outcome: processes.Outcome, reports: list[surefire.Report]) -> None:

@@ -2,7 +2,9 @@
 
 import os
 import pathlib
+import shlex
 import shutil
+import signal
 import subprocess
 import sys
 
@@ -31,26 +33,32 @@ def install_from_debian(packages: list[str]) -> None:
 
 
 class Conda:
-    """Installs programs from conda-forge in the background, while Maven builds."""
+    """Installs programs from conda-forge in the background, while Maven builds.
+
+    Each list of packages gets a directory of its own, since suites need several versions of Redis.
+    """
 
     def __init__(self, suites: list[Suite], scratch: pathlib.Path) -> None:
-        self.packages = sorted({package for suite in suites for package in suite.conda.split()})
-        self.prefix, self.log, self.process = scratch / "conda", scratch / "conda.log", None
-        if not self.packages:
+        lists = sorted({suite.conda for suite in suites if suite.conda})
+        self.prefixes = {packages: scratch / f"conda-{number}" for number, packages in enumerate(lists)}
+        self.log, self.process = scratch / "conda.log", None
+        if not lists:
             return
         if not shutil.which("micromamba"):
-            sys.exit(f"ci: micromamba is not on the PATH. Install it: it fetches {' '.join(self.packages)} from"
+            sys.exit(f"ci: micromamba is not on the PATH. Install it: it fetches {' '.join(lists)} from"
                      " conda-forge. 'mvn verify' needs none of them.")
+        script = " && ".join(
+            shlex.join(["micromamba", "create", "--yes", "--quiet", "--prefix", str(prefix), "--override-channels",
+                        "--channel", "conda-forge", *packages.split()]) for packages, prefix in self.prefixes.items())
         with self.log.open("w") as log:
-            self.process = subprocess.Popen(
-                ["nice", "micromamba", "create", "--yes", "--quiet", "--prefix", self.prefix, "--override-channels",
-                 "--channel", "conda-forge", *self.packages], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = subprocess.Popen(["nice", "sh", "-c", script], stdin=subprocess.DEVNULL, stdout=log,
+                                            stderr=log, start_new_session=True)
 
     def wait(self) -> bool:
         """Returns whether the programs are installed."""
         return not self.process or self.process.wait() == 0
 
     def stop(self) -> None:
-        if self.process:
-            self.process.terminate()
+        if self.process and self.process.poll() is None:
+            os.killpg(self.process.pid, signal.SIGTERM)
             self.process.wait()
