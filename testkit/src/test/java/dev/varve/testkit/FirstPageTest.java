@@ -122,26 +122,27 @@ class FirstPageTest {
 
     @Test
     void readersOfAnyAgeSeeTheirKeysWhileDeletedOnesReturn() {
-        Seeds.forEach(FirstPageTest.class, "readersOfAnyAgeSeeTheirKeysWhileDeletedOnesReturn", 17, seed -> {
-            Random random = new Random(seed);
-            try (Store store = open(OPTIONS.withMemtableBytes(random.nextBoolean() ? 256 << 10 : 8 << 20))) {
-                NavigableSet<Integer> keys = new TreeSet<>();
-                Deque<Reader> readers = new ArrayDeque<>();
-                for (int step = 0; step < 400; step++) {
-                    change(store, keys, random);
-                    readers.addLast(new Reader(store.snapshot(), new TreeSet<>(keys)));
-                    if (readers.size() > 6) {
-                        (random.nextBoolean() ? readers.removeFirst() : readers.removeLast())
-                                .snapshot()
-                                .close();
+        Seeds.forEach(
+                FirstPageTest.class, "readersOfAnyAgeSeeTheirKeysWhileDeletedOnesReturn", Seeds.count(17), seed -> {
+                    Random random = new Random(seed);
+                    try (Store store = open(OPTIONS.withMemtableBytes(random.nextBoolean() ? 256 << 10 : 8 << 20))) {
+                        NavigableSet<Integer> keys = new TreeSet<>();
+                        Deque<Reader> readers = new ArrayDeque<>();
+                        for (int step = 0; step < 400; step++) {
+                            change(store, keys, random);
+                            readers.addLast(new Reader(store.snapshot(), new TreeSet<>(keys)));
+                            if (readers.size() > 6) {
+                                (random.nextBoolean() ? readers.removeFirst() : readers.removeLast())
+                                        .snapshot()
+                                        .close();
+                            }
+                            for (Reader reader : readers.reversed()) {
+                                check(reader, random);
+                            }
+                        }
+                        readers.forEach(reader -> reader.snapshot().close());
                     }
-                    for (Reader reader : readers.reversed()) {
-                        check(reader, random);
-                    }
-                }
-                readers.forEach(reader -> reader.snapshot().close());
-            }
-        });
+                });
     }
 
     private static void change(Store store, NavigableSet<Integer> keys, Random random) {
