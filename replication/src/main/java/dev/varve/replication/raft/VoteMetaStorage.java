@@ -21,7 +21,7 @@ final class VoteMetaStorage implements RaftMetaStorage {
     private static final Logger logger = LoggerFactory.getLogger(VoteMetaStorage.class);
 
     private final VoteFile file;
-    private @Nullable RaftNode node;
+    private @Nullable VotingNode node;
 
     VoteMetaStorage(VoteFile file) {
         this.file = file;
@@ -29,7 +29,7 @@ final class VoteMetaStorage implements RaftMetaStorage {
 
     @Override
     public boolean init(RaftMetaStorageOptions options) {
-        node = (RaftNode) options.getNode();
+        node = (VotingNode) options.getNode();
         return true;
     }
 
@@ -62,7 +62,7 @@ final class VoteMetaStorage implements RaftMetaStorage {
     }
 
     /**
-     * Saves nothing if JRaft enters a term that {@link RaftNode} has just saved together with its vote.
+     * Saves nothing if JRaft enters a term that {@link VotingNode} has just saved together with its vote.
      *
      * @throws IllegalStateException if a term without a vote cannot be saved. JRaft would ignore the result, and accept
      *     entries in that term. After a restart, an older leader could replace them
