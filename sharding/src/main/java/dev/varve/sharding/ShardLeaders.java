@@ -94,8 +94,8 @@ final class ShardLeaders {
     }
 
     /**
-     * Returns whether the local replica knows a leader, or the confirmed one has answered lately. Nobody asks while no
-     * request needs the shard, so a confirmed leader may have been silent for hours.
+     * Returns whether the local replica knows a leader, or the confirmed one has answered lately. This node calls
+     * a leader only when a request needs the shard, so a confirmed leader may have been silent for hours.
      */
     boolean isRecent(int shard) {
         return local(shard) != null

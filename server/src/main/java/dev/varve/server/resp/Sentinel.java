@@ -123,7 +123,7 @@ final class Sentinel {
         }
     }
 
-    /** Returns whether clients are told that this node is the master, by this node or by others. */
+    /** Returns whether this node, or another one, names this node as the master. */
     boolean isMaster() {
         String leader = admin.leader();
         return leader == null || leader.startsWith(leaderPrefix) || master.equals(own);
