@@ -103,8 +103,9 @@ public final class SequencerMemory {
         this.homeKeys = keyBudget(lockMemory.bytesMax());
         this.lockedKeys = keyBudget(lockMemory.bytesMax());
         this.heap = state.heap();
-        List<FairBudget> all = List.of(bytes, values, large, homeKeys, lockedKeys);
+        List<FairBudget> all = List.of(values, large, homeKeys, lockedKeys);
         all.forEach(budget -> heap.count(budget, budget::used));
+        heap.count(bytes, () -> 2 * bytes.used()); // A command is also held encoded.
     }
 
     /** The largest command fits beside some small ones. */

@@ -132,7 +132,7 @@ public final class FairBudget {
     }
 
     /**
-     * Makes the upper half of the capacity depend on a limit outside this budget. That limit does not concern the
+     * Makes all but a quarter of the capacity depend on a limit outside this budget. That limit does not concern the
      * reserve, overdrafts, or a request that finds the budget unused. Its owner must {@link #retry} now and then.
      *
      * @param room is called under the lock, and returns whether an amount may be taken
@@ -283,7 +283,7 @@ public final class FairBudget {
 
     @GuardedBy("this")
     private boolean takeInTurn(Account account, long amount) {
-        return (amount <= capacity / 2 - usedOfCapacity || usedOfCapacity == 0 || hasRoom.test(amount))
+        return (amount <= capacity / 4 - usedOfCapacity || usedOfCapacity == 0 || hasRoom.test(amount))
                 && takeOfCapacity(account, amount, capacity);
     }
 

@@ -11,7 +11,8 @@ import java.util.function.LongSupplier;
  * add up to more than the heap. This class adds up what they hold now, and those that can grow large ask it first:
  *
  * <ul>
- *   <li>Large requests and answers wait while the sum is above half of the heap.
+ *   <li>Large requests and answers wait while the sum is above a third of the heap. A write is copied several times
+ *       after that, and a leader also gets the writes of other nodes.
  *   <li>Scripts, transactions and locks that need much memory fail above three quarters. They hold keys and other
  *       memory, so they must not wait. The gap keeps a flood of requests from starving them.
  * </ul>
@@ -22,6 +23,11 @@ public final class HeapBudget {
 
     /** Work that holds up to this part of the heap is never refused here. */
     private static final int MODEST_DIVISOR = 128;
+
+    /** The smallest region of G1. An object of half that size or more gets whole regions. */
+    private static final int REGION_BYTES = 1 << 20;
+
+    private static final int ARRAY_HEADER_BYTES = 16;
 
     private final long heapBytes;
     private final Map<Object, LongSupplier> parts = new ConcurrentHashMap<>();
@@ -35,6 +41,12 @@ public final class HeapBudget {
     public static HeapBudget of(Store store) {
         long heapBytes = store.state().environment().heapBytes();
         return store.state().resources().shared(HeapBudget.class, () -> new HeapBudget(heapBytes));
+    }
+
+    /** Returns how much of a small heap an array of bytes takes. That is 2 MiB for an array of 1 MiB. */
+    public static long arrayBytes(long length) {
+        long bytes = length + ARRAY_HEADER_BYTES;
+        return bytes < REGION_BYTES / 2 ? length : Math.ceilDiv(bytes, REGION_BYTES) * REGION_BYTES;
     }
 
     /**
@@ -62,7 +74,7 @@ public final class HeapBudget {
 
     /** Returns whether work that can wait may take so much more. */
     public boolean hasRoom(long bytes) {
-        return usedBytes() + bytes <= heapBytes / 2;
+        return usedBytes() + bytes <= heapBytes / 3;
     }
 
     /**

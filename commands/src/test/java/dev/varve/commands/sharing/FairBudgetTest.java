@@ -20,14 +20,14 @@ class FairBudgetTest {
     }
 
     @Test
-    void theUpperHalfOfTheCapacityDependsOnTheHeap() {
+    void allButAQuarterOfTheCapacityDependsOnTheHeap() {
         FairBudget budget = new FairBudget(100, 40);
         HeapBudget heap = new HeapBudget(800);
         heap.count(this, () -> 500);
         budget.limitBy(heap::hasRoom);
 
         assertThat(budget.tryTake(EVE, 100)).as("an unused budget").isTrue();
-        budget.release(EVE, 60);
+        budget.release(EVE, 85);
         assertThat(budget.tryTake(EVE, 10)).isTrue();
         await(budget, EVE, 10);
         assertThat(budget.tryTake(ANN, 10)).as("the reserve").isTrue();

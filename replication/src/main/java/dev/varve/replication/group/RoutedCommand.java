@@ -7,6 +7,7 @@ import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.WrongShard;
 import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
@@ -88,7 +89,8 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
     }
 
     long places() {
-        return Math.clamp(Math.ceilDiv(sizeBytes, router.placeBytes), 1, CommandRouter.FORWARDED_MAX);
+        long heapBytes = HeapBudget.arrayBytes(sizeBytes);
+        return Math.clamp(Math.ceilDiv(heapBytes, router.placeBytes), 1, CommandRouter.FORWARDED_MAX);
     }
 
     /** Returns the time until the deadline, which the sender may have moved. */

@@ -35,6 +35,15 @@ public final class EntryMemory {
         return part;
     }
 
+    /** Returns the size of the entries that all replicas hold until they are durable and applied. */
+    long unappliedBytes() {
+        long all = 0;
+        for (Part part : parts) {
+            all += part.unappliedBytes.getAsLong();
+        }
+        return all;
+    }
+
     /** The part of one replica. */
     public final class Part {
 
@@ -95,14 +104,7 @@ public final class EntryMemory {
 
         /** Returns whether such entries exceed the limit of the node, and this replica has more than a few. */
         boolean exceeds(long nodeBytes) {
-            if (isAlone() || unappliedBytes.getAsLong() <= UNAPPLIED_BYTES_MIN) {
-                return false;
-            }
-            long all = 0;
-            for (Part part : parts) {
-                all += part.unappliedBytes.getAsLong();
-            }
-            return all > nodeBytes;
+            return !isAlone() && unappliedBytes.getAsLong() > UNAPPLIED_BYTES_MIN && unappliedBytes() > nodeBytes;
         }
 
         /** Removes the replica. */

@@ -2,6 +2,7 @@ package dev.varve.replication.raft;
 
 import com.alipay.sofa.jraft.entity.LogEntry;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.sharing.HeapBudget;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.LongSupplier;
@@ -44,7 +45,9 @@ final class RecentEntries {
     }
 
     private static long dataBytes(LogEntry entry) {
-        return entry.getData() == null ? 0 : entry.getData().remaining();
+        return entry.getData() == null
+                ? 0
+                : HeapBudget.arrayBytes(entry.getData().remaining());
     }
 
     /** @param capacityBytes returns the size of the cache, which may change; 0 disables it */

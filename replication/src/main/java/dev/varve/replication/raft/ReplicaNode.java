@@ -18,6 +18,7 @@ import com.alipay.sofa.jraft.rpc.impl.core.RequestVoteRequestProcessor;
 import com.alipay.sofa.jraft.rpc.impl.core.TimeoutNowRequestProcessor;
 import com.alipay.sofa.jraft.util.ThreadPoolsFactory;
 import com.google.protobuf.Message;
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
@@ -41,6 +42,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -205,8 +207,10 @@ public final class ReplicaNode implements AutoCloseable {
         this.members = new LogMembers(listener::members);
         long retentionBytes = retentionBytes(); // It may fail, so it comes before the replica takes its parts.
         this.self = RaftSettings.peer(store.nodeId());
-        this.memory =
-                state.resources().shared(EntryMemory.class, EntryMemory::new).join();
+        EntryMemory entries = state.resources().shared(EntryMemory.class, EntryMemory::new);
+        this.memory = entries.join();
+        LongSupplier messages = transport.largeCallBytes();
+        HeapBudget.of(store).count(entries, () -> entries.unappliedBytes() + messages.getAsLong());
         long recentBytes = RaftSettings.recentBytes(environment.heapBytes());
         this.storage = new VarveLogStorage(
                 state.log(),

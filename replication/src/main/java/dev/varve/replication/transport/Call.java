@@ -14,11 +14,13 @@ import org.slf4j.LoggerFactory;
  *
  * @param number the number of the call
  * @param frame the request, unpooled
+ * @param requestBytes its size, which stays known when it has been sent
  * @param deadlineNanos the time when the call fails, on the transport's ticker
  * @param callback receives the answer or the failure, once
  * @param fallback runs the callback if it has no executor, or if its executor rejects it
  */
-record Call(long number, ByteBuf frame, long deadlineNanos, InvokeCallback callback, Executor fallback) {
+record Call(
+        long number, ByteBuf frame, int requestBytes, long deadlineNanos, InvokeCallback callback, Executor fallback) {
 
     private static final Logger logger = LoggerFactory.getLogger(Call.class);
 
@@ -36,7 +38,7 @@ record Call(long number, ByteBuf frame, long deadlineNanos, InvokeCallback callb
 
     /** Returns this call without its request, which can be large, and is sent only once. */
     Call sent() {
-        return new Call(number, Unpooled.EMPTY_BUFFER, deadlineNanos, callback, fallback);
+        return new Call(number, Unpooled.EMPTY_BUFFER, requestBytes, deadlineNanos, callback, fallback);
     }
 
     /** Ends the call. Must be called exactly once. */

@@ -1,6 +1,7 @@
 package dev.varve.replication.transport;
 
 import com.alipay.sofa.jraft.util.ThreadPoolUtil;
+import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.storage.io.Ticker;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
@@ -40,6 +41,7 @@ final class Network {
     private static final int WORKER_QUEUE = 4096;
     private static final long CLOSE_MILLIS = 2000;
     private static final long IDLE_SECONDS = 60;
+    private static final int LARGE_CALL_BYTES = 16 << 10;
 
     final TransportIdentity identity;
     final PeerAddresses addresses;
@@ -67,6 +69,9 @@ final class Network {
 
     private final EventLoopGroup loops;
     private final AtomicLong nextCall = new AtomicLong(1);
+
+    /** The heap that large requests take, from this node and to it, until they are answered. */
+    final AtomicLong largeCallBytes = new AtomicLong();
 
     /**
      * The threads of all shards. Their tasks may wait for the lock of a shard's Raft node, and must not delay the root.
@@ -158,6 +163,13 @@ final class Network {
             case RAFT -> shards.values();
             case CALLS -> List.of();
         };
+    }
+
+    /** Counts a request from its start to its answer, if it is large. Any thread may call this. */
+    void count(int requestBytes, boolean begins) {
+        if (requestBytes >= LARGE_CALL_BYTES) {
+            largeCallBytes.addAndGet((begins ? 1 : -1) * HeapBudget.arrayBytes(requestBytes));
+        }
     }
 
     long nextCall() {

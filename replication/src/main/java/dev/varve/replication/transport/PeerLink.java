@@ -146,6 +146,7 @@ final class PeerLink {
      * order.
      */
     void send(Call call) {
+        network.count(call.requestBytes(), true);
         if (!onLoop(() -> accept(call))) {
             finish(call, null, new NotSentException("the transport is closed"));
         }
@@ -534,6 +535,7 @@ final class PeerLink {
 
     private void finish(Call call, @Nullable Object answer, @Nullable Throwable failure) {
         release();
+        network.count(call.requestBytes(), false);
         call.complete(answer, failure);
     }
 }

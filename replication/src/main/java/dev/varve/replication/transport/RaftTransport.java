@@ -20,6 +20,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -243,7 +244,7 @@ public final class RaftTransport implements AutoCloseable {
         }
         link.reserve();
         long deadline = network.ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
-        link.send(new Call(FrameFormat.call(frame), frame, deadline, callback, workers()));
+        link.send(new Call(FrameFormat.call(frame), frame, frame.readableBytes(), deadline, callback, workers()));
     }
 
     /** Returns the link for the Raft messages to a peer. */
@@ -332,6 +333,11 @@ public final class RaftTransport implements AutoCloseable {
             link.connectSoon();
         }
         return ready;
+    }
+
+    /** Returns a gauge of the heap that the large requests of the whole node take until they are answered. */
+    public LongSupplier largeCallBytes() {
+        return network.largeCallBytes::get;
     }
 
     private Runnable ifOpen(Runnable task) {

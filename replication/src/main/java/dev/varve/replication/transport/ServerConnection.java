@@ -230,6 +230,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     private void dispatch(Frame frame, Answer answer) {
         inProgress.add(answer);
         inProgressBytes += answer.requestBytes;
+        network.count(answer.requestBytes, true);
         regulate();
         if (frame.message() >= MessageNumbers.FIRST_OWN) {
             dispatchOwn(frame, answer);
@@ -401,6 +402,9 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     private void send(ByteBuf frame, Answer answer) {
         inProgress.remove(answer);
         inProgressBytes -= answer.requestBytes;
+        if (!ended) {
+            network.count(answer.requestBytes, false);
+        }
         if (answer.load != null) {
             answer.load.ended(answer.requestBytes);
         }
@@ -485,6 +489,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     private void end(boolean close) {
         if (!ended) {
             ended = true;
+            inProgress.forEach(answer -> network.count(answer.requestBytes, false)); // Some may never be answered.
             server.ending(this);
             if (claimed == null) {
                 server.limit().failed(acceptedNanos);

@@ -14,7 +14,7 @@ class MessagesInFlightTest {
         MessagesInFlight messages = new MessagesInFlight(8, 96 << 20, new EntryMemory().join(), limits::add);
 
         messages.saw(100);
-        messages.saw(2 << 20);
+        messages.saw(1 << 20);
         messages.saw(8 << 20);
         for (int i = 0; i < 200; i++) {
             messages.saw(100);

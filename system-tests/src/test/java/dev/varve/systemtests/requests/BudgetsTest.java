@@ -96,15 +96,14 @@ class BudgetsTest {
     }
 
     private void fillAll(List<Integer> ports, List<ServerProcess> servers) throws IOException {
-        try (Wire http = new Wire(URI.create(servers.getFirst().url()).getPort(), null);
-                Wire redis = new Wire(ports.getFirst(), null)) {
+        try (Wire http = new Wire(URI.create(servers.getFirst().url()).getPort(), null)) {
             Wire.Answer quota =
                     http.http("PUT /v1/quotas?prefix=cache/&max_bytes=1000000000&when_full=evict", "", null);
             assertThat(quota.isError()).as("%s", quota).isFalse();
-            String fill = "for i = 0, 19999 do redis.call('zadd', KEYS[1], i, 'm' .. i) end";
-            Wire.Answer ranks = redis.call("EVAL", fill, "1", "ranks");
-            assertThat(ranks.isError()).as("%s", ranks).isFalse();
         }
+        String fill = "for i = 0, 19999 do redis.call('zadd', KEYS[1], i, 'm' .. i) end";
+        Load ranks = new Load("members", 1, _ -> List.of("EVAL", fill, "1", "ranks"));
+        servers.getFirst().await("a sorted set is written", () -> works(ranks, ports.getFirst()));
         run(Stream.concat(VALUES.stream(), OTHERS.stream()).toList(), ports, servers);
     }
 
