@@ -47,6 +47,7 @@ test('the worst finding is the first sentence of Overview, and has its remedy', 
 test('Overview warns of an unfinished move from Redis', async ({ server, open }) => {
   const state = '@redis-db/move/all//slots';
   await server.put(state, 'a position');
+  await server.put('@redis-db/move/all//finished', 'finished');
   const page = await open();
   const finding = page.locator('.finding', { hasText: 'A move from Redis is not finished' });
   assert.equal(await finding.locator('code').innerText(), 'varve import --follow');

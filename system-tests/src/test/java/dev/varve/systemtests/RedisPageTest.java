@@ -161,10 +161,10 @@ class RedisPageTest {
         assertThat(send(respPort, "GET visits")).isEqualTo("\"2\"");
 
         send(oldPort, "DEL ranks", "SET session:7 ann EX 9000");
-        succeed(next("--mirror"));
+        succeed(afterRehearsal(next("--mirror")));
         assertThat(send(respPort, "EXISTS ranks")).isEqualTo(":0");
         send(oldPort, "DEL session:7", "SAVE");
-        succeed(next("dump.rdb"));
+        succeed(afterRehearsal(next("dump.rdb")));
         assertThat(send(respPort, "EXISTS session:7")).isEqualTo(":0");
 
         send(respPort, "INCR visits", "LPOP jobs");
@@ -181,6 +181,12 @@ class RedisPageTest {
         succeed(next("user grant"));
         succeed(next("user add"));
         assertThat(lines).isEmpty();
+    }
+
+    /** The page shows these commands in place of a move, but here one has finished before them. */
+    private static List<String> afterRehearsal(List<String> words) {
+        words.add("--replace-live-data");
+        return words;
     }
 
     /** The programs write while the import follows. SIGTERM stands for Ctrl-C. */

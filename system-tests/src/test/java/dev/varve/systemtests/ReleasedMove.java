@@ -47,7 +47,8 @@ final class ReleasedMove {
 
             assertThat(finish.exitCode()).as(finish.output()).isZero();
             assertThat(finish.output()).contains("Set 3 deadlines. The move is finished.");
-            assertThat(ClusterProcesses.entries(client, STATE)).isEmpty();
+            assertThat(ClusterProcesses.entries(client, STATE)).hasSize(1);
+            assertThat(run(server, archive, "doctor", "-o", "json").output()).doesNotContain("unfinished-move");
             ReleasedAdditions.await(server, redis, ":0", "EXISTS", "moved/ended");
             for (String[] fields : archive.list("move", " ")) {
                 assertThat(deadline(redis, fields[0]) - (fields[0].contains(":") ? 0 : offsetMillis))

@@ -2,6 +2,7 @@ package dev.varve.cli.doctor;
 
 import static dev.varve.protocol.Finding.Severity.WARNING;
 
+import dev.varve.client.Listed;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.VarveClient;
@@ -19,8 +20,12 @@ final class UnfinishedMove {
     /** Finds nothing if the user may not read the state. */
     static List<Finding> check(VarveClient client) {
         RangeQuery state = RangeQuery.prefix(Move.STATE_PREFIX.getBytes(StandardCharsets.US_ASCII));
-        try (RangeReader keys = client.staleEntries(state.withLimit(1))) {
-            if (keys.next() == null) {
+        try (RangeReader keys = client.staleEntries(state.withKeysOnly())) {
+            Listed key = keys.nextListed();
+            while (key != null && Move.isFinishedMark(key.key())) {
+                key = keys.nextListed();
+            }
+            if (key == null) {
                 return List.of();
             }
         } catch (VarveException e) {

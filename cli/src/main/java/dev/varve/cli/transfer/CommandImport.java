@@ -2,7 +2,6 @@ package dev.varve.cli.transfer;
 
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
-import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
 import dev.varve.cli.Usage;
@@ -15,7 +14,6 @@ import dev.varve.transfer.follow.Following;
 import dev.varve.transfer.follow.Move;
 import dev.varve.transfer.follow.Scope;
 import java.io.IOException;
-import java.util.concurrent.CompletableFuture;
 
 /** The part of {@code varve import} that applies the commands of Redis: {@code --follow}, and AOF files. */
 final class CommandImport {
@@ -90,32 +88,22 @@ final class CommandImport {
 
     private int follow(Move move) {
         Following following = new Following(move, source.address(console), source.connector(console, connection));
-        CompletableFuture<Integer> exitCode = new CompletableFuture<>();
-        try (Interruption _ = new Interruption(() -> finishAtSignal(following, exitCode))) {
-            try {
-                following.run();
-                exitCode.complete(ExitCode.OK);
-            } catch (RuntimeException e) {
-                sayWhereItStands(move);
-                if (!following.isStopping()) {
-                    throw e;
-                }
-                display.say("varve: " + ErrorMessage.of(e)); // The process ends before its caller could say it.
-            } finally {
-                exitCode.complete(ExitCode.FAILED);
-            }
+        try (Interruption _ = new Interruption(() -> sayWhereItStands(move));
+                SwitchSignal _ = new SwitchSignal(() -> finishAtSignal(following))) {
+            following.run();
+            return ExitCode.OK;
+        } catch (RuntimeException e) {
+            sayWhereItStands(move);
+            throw e;
         }
-        return exitCode.join();
     }
 
-    /** A signal is the ordinary end, so the exit code is that of the move. */
-    private void finishAtSignal(Following following, CompletableFuture<Integer> exitCode) {
+    private void finishAtSignal(Following following) {
         following.stop();
         display.say(
                 "Applying all that Redis has now, and then setting the deadlines. To leave the move unfinished: kill"
                         + " -KILL " + ProcessHandle.current().pid()
                         + ". If Redis is lost, do that, and repeat the command with --finish.");
-        Runtime.getRuntime().halt(exitCode.join());
     }
 
     private void sayWhereItStands(Move move) {

@@ -11,6 +11,7 @@ import dev.varve.cli.Progress;
 import dev.varve.cli.RangeOptions;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
+import dev.varve.client.Keys;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.transfer.Meter;
@@ -21,6 +22,8 @@ import dev.varve.transfer.exporter.Exporter;
 import dev.varve.transfer.exporter.Sink;
 import dev.varve.transfer.files.DirectorySink;
 import dev.varve.transfer.files.ZipSink;
+import dev.varve.transfer.follow.Move;
+import dev.varve.transfer.follow.UnfinishedMoves;
 import dev.varve.transfer.json.NdjsonSink;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisSink;
@@ -29,6 +32,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.Callable;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -109,6 +113,9 @@ public final class ExportCommand implements Callable<Integer> {
                     + " that has lost its majority. The newest writes may be missing.")
     private boolean stale;
 
+    /** Whether a rescue with {@code --stale} takes deadlines that a move has postponed. */
+    private boolean hasLateDeadlines;
+
     public ExportCommand(Console console) {
         this.console = console;
     }
@@ -134,12 +141,14 @@ public final class ExportCommand implements Callable<Integer> {
         Progress progress = Progress.start(console, "export", -1, " MiB", 1 << 20);
         Exporter exporter;
         try (VarveClient client = connect();
-                Sink sink = open();
                 progress) {
-            exporter = copy(client, sink, progress, strip);
+            UnfinishedMoves moves = requireNoMove(client, progress::say);
+            try (Sink sink = open()) {
+                exporter = copy(client, sink, progress, strip, moves);
+            }
         }
         report(exporter, started);
-        return exporter.refused() == 0 ? ExitCode.OK : ExitCode.FAILED;
+        return exporter.refused() == 0 && !hasLateDeadlines ? ExitCode.OK : ExitCode.FAILED;
     }
 
     private int toRedis(byte[] strip) throws IOException {
@@ -150,6 +159,7 @@ public final class ExportCommand implements Callable<Integer> {
         byte[] prefix = range.prefix() == null || stripPrefix ? new byte[0] : keys.decode(range.prefix());
         long started = console.ticker().nanos();
         try (VarveClient client = connect()) {
+            UnfinishedMoves moves = requireNoMove(client, console::say);
             long count = RedisExport.count(console, client, range.query(keys, start, end));
             Progress progress = Progress.start(console, "export", count, " keys", 1);
             RedisSink sink;
@@ -158,10 +168,10 @@ public final class ExportCommand implements Callable<Integer> {
                     RedisSink opened = redis.open(address, connection, prefix, overwrite, progress);
                     Interruption _ = new Interruption(() -> progress.say(REDIS_IS_INCOMPLETE))) {
                 sink = opened;
-                exporter = copy(client, sink, progress.bytesBehind(), strip);
+                exporter = copy(client, sink, progress.bytesBehind(), strip, moves);
             }
             report(exporter, started);
-            return redis.report(console, sink) ? ExitCode.OK : ExitCode.FAILED;
+            return redis.report(console, sink) && !hasLateDeadlines ? ExitCode.OK : ExitCode.FAILED;
         }
     }
 
@@ -169,8 +179,39 @@ public final class ExportCommand implements Callable<Integer> {
         return connection.connect(connection.url(), Outage.clientOptions(wait));
     }
 
-    private Exporter copy(VarveClient client, Sink sink, Meter bytes, byte[] strip) throws IOException {
-        Exporter exporter = new Exporter(client, new Outage(wait, console.ticker(), bytes::say), bytes, strip, stale);
+    private UnfinishedMoves requireNoMove(VarveClient client, Consumer<String> say) {
+        Outage outage = new Outage(wait, console.ticker(), say);
+        UnfinishedMoves moves = stale ? UnfinishedMoves.stale(client, outage) : UnfinishedMoves.of(client, outage);
+        String objection = moves.objectionToExport(range.query(keys, start, end));
+        if (objection != null) {
+            refuseLateDeadlines(objection, say);
+        }
+        return moves;
+    }
+
+    /** A cluster without a majority cannot finish a move, so its rescue goes on, and only the exit code is 1. */
+    private void refuseLateDeadlines(String why, Consumer<String> say) {
+        if (!stale) {
+            throw new Failure(why);
+        } else if (!hasLateDeadlines) {
+            say.accept(why);
+        }
+        hasLateDeadlines = true;
+    }
+
+    private Exporter copy(VarveClient client, Sink sink, Meter bytes, byte[] strip, UnfinishedMoves moves)
+            throws IOException {
+        Outage outage = new Outage(wait, console.ticker(), bytes::say);
+        Exporter exporter = new Exporter(client, outage, bytes, strip, stale, listed -> {
+            if (moves.isOfHiddenMove(listed)) {
+                refuseLateDeadlines(
+                        "The deadline of " + Keys.show(listed.key()) + " is 1,672 years late, as during a move from"
+                                + " Redis. End that import with Ctrl-C, or repeat it with --finish. If the deadline is"
+                                + " meant, export as a user who may read " + Move.STATE_PREFIX + ".",
+                        bytes::say);
+            }
+            return !Move.isFinishedMark(listed.key());
+        });
         try {
             exporter.run(range.query(keys, start, end), sink);
             sink.finish();

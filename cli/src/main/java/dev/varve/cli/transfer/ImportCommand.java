@@ -9,6 +9,7 @@ import dev.varve.cli.Progress;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
 import dev.varve.cli.doctor.ReportText;
+import dev.varve.client.RangeQuery;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.FindingsReport;
@@ -20,6 +21,7 @@ import dev.varve.transfer.follow.Move;
 import dev.varve.transfer.follow.UnfinishedMoves;
 import dev.varve.transfer.importer.Importer;
 import dev.varve.transfer.importer.Journal;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.redis.RedisScope;
 import java.io.IOException;
@@ -47,7 +49,8 @@ import picocli.CommandLine.Option;
             "A hash, set, list, sorted set or stream has \"type\", \"part\" and \"items\", as 'export' writes it.",
             "A key with a \"ttl\", such as \"30s\", expires after this time.",
             "To continue an interrupted import, repeat the command. A journal records what the server has"
-                    + " acknowledged."
+                    + " acknowledged.",
+            "Exit code 0 means that the target has everything, apart from what the options leave out."
         })
 public final class ImportCommand implements Callable<Integer> {
 
@@ -66,6 +69,9 @@ public final class ImportCommand implements Callable<Integer> {
 
     @Mixin
     private MoveOptions move = new MoveOptions();
+
+    @Mixin
+    private LossOptions leaveOut = new LossOptions();
 
     @Option(
             names = "--parallel",
@@ -112,7 +118,15 @@ public final class ImportCommand implements Callable<Integer> {
                         + " command, and keep their position in the target.");
             }
             move.validateForCommands();
-            Move.Options options = new Move.Options(wait, parallel, restart, move.mirrors(), move.isConfirmed());
+            Move.Options options = new Move.Options(
+                    wait,
+                    parallel,
+                    restart,
+                    move.mirrors(),
+                    move.isConfirmed(),
+                    move.allowsEmptySource(),
+                    move.replacesLiveData(),
+                    leaveOut.allowed());
             return new CommandImport(console, connection, move.resp(), source, options).run(follow);
         }
         RedisScope scope = source.scope(console);
@@ -135,14 +149,25 @@ public final class ImportCommand implements Callable<Integer> {
             MoveContext context = scope == null ? null : MoveContext.of(console, connection, move, scope, client, wait);
             if (context != null && move.verifies()) {
                 return new Verification(context).run(items);
-            } else if (scope != null) {
-                Outage outage = new Outage(wait, console.ticker(), console::say);
-                UnfinishedMoves.of(client, outage).requireNoneIn(scope.ranges(false));
+            } else if (context != null) {
+                requireNoMove(context);
             }
             try (ImportEnd end = context == null ? null : new ImportEnd(context, items);
                     Journal journal = journal(source.fingerprint(items))) {
                 return run(items, journal, client, end);
             }
+        }
+    }
+
+    /** Protects the keys of a move that still runs, and those of one that programs may have switched to. */
+    private void requireNoMove(MoveContext context) {
+        UnfinishedMoves moves = context.moves();
+        List<RangeQuery> ranges = context.scope().ranges(false);
+        moves.requireNoneIn(ranges);
+        if (!move.replacesLiveData()
+                && moves.hasFinishedIn(ranges)
+                && context.varve().hasAny(ranges)) {
+            throw UnfinishedMoves.liveData("");
         }
     }
 
@@ -183,7 +208,9 @@ public final class ImportCommand implements Callable<Integer> {
                         result.refused() == 0 ? "" : ", " + result.refused() + " refused"));
         items.findings().forEach(console::say);
         journal.delete();
-        boolean isDone = end == null || end.finish(result);
+        List<Loss> losses = new ArrayList<>(items.losses());
+        boolean isDone = end == null || end.finish(result, losses::add);
+        isDone &= leaveOut.report(console, losses);
         return isDone && result.refused() == 0 && items.isWhole() ? ExitCode.OK : ExitCode.FAILED;
     }
 

@@ -11,11 +11,13 @@ import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.compare.Surplus;
 import dev.varve.transfer.importer.Importer;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisFunctions;
 import java.io.IOException;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -53,13 +55,18 @@ final class ImportEnd implements AutoCloseable {
         return surplus == null ? source : surplus.noting(source);
     }
 
-    /** Call it after the import. Returns whether all is done that the options ask for. */
-    boolean finish(Importer.Result result) throws IOException {
-        boolean isDone = copyLibraries();
+    /**
+     * Call it after the import. Returns whether all is done that the options ask for.
+     *
+     * @param losses receives what could not be copied
+     */
+    boolean finish(Importer.Result result, Consumer<Loss> losses) throws IOException {
+        copyLibraries(losses);
+        boolean isDone = true;
         if (surplus == null) {
             found = 0L;
         } else if (move.options().mirrors()) {
-            isDone &= mirror(surplus);
+            isDone = mirror(surplus);
         } else if (source.isWhole()) {
             warn(surplus);
         }
@@ -67,8 +74,7 @@ final class ImportEnd implements AutoCloseable {
         return isDone;
     }
 
-    /** Servers and users that cannot have functions can import keys, so only {@code --resp} makes them a must. */
-    private boolean copyLibraries() throws IOException {
+    private void copyLibraries(Consumer<Loss> losses) throws IOException {
         String count = "functions";
         try {
             Map<String, byte[]> all = source.libraries();
@@ -80,10 +86,9 @@ final class ImportEnd implements AutoCloseable {
                 libraries = all.size();
                 console.say("Loaded " + count + ".");
             }
-            return true;
         } catch (TransferException e) {
-            console.say(Printable.line("Not imported: " + count + ". " + e.getMessage()));
-            return !move.options().resp().isGiven();
+            String why = String.valueOf(e.getMessage()).replaceFirst("\\.?$", ".");
+            losses.accept(new Loss(Loss.Kind.FUNCTIONS, "Not imported: " + count + ". " + why));
         }
     }
 
@@ -124,6 +129,10 @@ final class ImportEnd implements AutoCloseable {
         if (count == 0) {
             console.say("Varve has no keys to delete.");
             return true;
+        } else if (keys.noted() == 0 && !move.options().allowsEmptySource()) {
+            console.say("Nothing was deleted, because the source has no keys for this import. It may have lost its data"
+                    + " in a restart. To delete the keys, add --allow-empty-source.");
+            return false;
         } else if (!move.options().isConfirmed() && !(console.canAsk() && console.confirm("Delete them?"))) {
             console.say("Nothing was deleted. To delete them, repeat the command with --yes.");
             return false;

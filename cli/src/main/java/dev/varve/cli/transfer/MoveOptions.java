@@ -43,6 +43,17 @@ final class MoveOptions {
             description = "Do not ask before --mirror deletes keys.")
     private boolean yes;
 
+    @Option(
+            names = "--allow-empty-source",
+            description = "Redis: let --mirror or --follow delete the keys of Varve although the source is empty, or"
+                    + " has lost most of its keys since the last copy.")
+    private boolean allowsEmptySource;
+
+    @Option(
+            names = "--replace-live-data",
+            description = "Redis: import although a move has finished into these keys, as after a rehearsal.")
+    private boolean replacesLiveData;
+
     @Mixin
     private RespOption resp = new RespOption();
 
@@ -53,6 +64,8 @@ final class MoveOptions {
     void validate(boolean isFromRedis) {
         if (!isFromRedis && (check || verify || mirror || resp.isGiven() || output.format() != OutputFormat.TABLE)) {
             throw new Usage("--check, --verify, --mirror, --resp and --output are for Redis and its files.");
+        } else if (!isFromRedis && (allowsEmptySource || replacesLiveData)) {
+            throw new Usage("--allow-empty-source and --replace-live-data are for Redis and its files.");
         } else if (Stream.of(check, verify, mirror).filter(given -> given).count() > 1) {
             throw new Usage("Use only one of --check, --verify and --mirror.");
         } else if (yes && !mirror) {
@@ -89,6 +102,14 @@ final class MoveOptions {
 
     boolean isConfirmed() {
         return yes;
+    }
+
+    boolean allowsEmptySource() {
+        return allowsEmptySource;
+    }
+
+    boolean replacesLiveData() {
+        return replacesLiveData;
     }
 
     RespOption resp() {

@@ -1,7 +1,5 @@
 package dev.varve.cli.transfer;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.OutputFormat;
@@ -9,7 +7,6 @@ import dev.varve.cli.Printable;
 import dev.varve.cli.Progress;
 import dev.varve.client.EntryJson;
 import dev.varve.client.Keys;
-import dev.varve.client.RangeQuery;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.compare.Comparison;
@@ -18,7 +15,6 @@ import dev.varve.transfer.importer.Item;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisFunctions;
-import dev.varve.transfer.redis.RedisKey;
 import java.io.IOException;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
@@ -77,7 +73,7 @@ final class Verification {
             if (move.varve().isRestricted()) {
                 notes.add("Of Varve, only the keys were compared that this user may read.");
             }
-            if (!counts.isEmpty() && move.varve().hasAny(List.of(RangeQuery.prefix(RedisKey.STATE.getBytes(UTF_8))))) {
+            if (!counts.isEmpty() && move.moves().hasUnfinishedIn(move.scope().ranges(false))) {
                 notes.add("An import with --follow has not ended. Until it has, deadlines in Varve are postponed.");
             }
             print(comparison.compared());

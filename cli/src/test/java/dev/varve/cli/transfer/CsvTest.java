@@ -84,7 +84,7 @@ class CsvTest {
                 "a;1;;\r\nb;ü;;\r\n;;;\r\n;;;\r\n",
                 "\n\na,1\n\nb,ü\n\n\n",
                 "key,value\na,1\nb,ü\n",
-                "Value;Comment; KEY \n1;x;a\nü;;b\n",
+                "Value;; KEY \n1;;a\nü;;b\n",
                 "a, 1\nb, ü\n   \n",
                 "key, value\na, 1\nb, \"ü\"\n",
                 "a,\"1\"\nb, ü\n",

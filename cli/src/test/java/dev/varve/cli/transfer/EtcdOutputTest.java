@@ -24,7 +24,8 @@ class EtcdOutputTest {
     }
 
     private void assertImport(FakeServer server, String input, int exitCode, String... said) {
-        assertThat(shell.input(input.getBytes(UTF_8)).run("import", "-", "--url", server.url()))
+        assertThat(shell.input(input.getBytes(UTF_8))
+                        .run("import", "-", "--leave-out", "leases", "--url", server.url()))
                 .as(shell.err())
                 .isEqualTo(exitCode);
         assertThat(shell.err()).contains(said);
@@ -33,7 +34,7 @@ class EtcdOutputTest {
     @Test
     void entriesAreStoredAndLeasesAreNamed() throws IOException {
         try (FakeServer server = new FakeServer()) {
-            assertImport(server, output(), ExitCode.OK, "Imported 4 entries", "1 keys have a lease");
+            assertImport(server, output(), ExitCode.OK, "Imported 4 entries", "1 key has a lease");
             assertThat(server.entries).hasSize(4);
             assertThat(server.entries.get("app/binary".getBytes(UTF_8))).containsExactly('a', 0, -1, 'b', '\n');
             assertThat(server.entries.get("app/empty".getBytes(UTF_8))).isEmpty();
@@ -74,7 +75,8 @@ class EtcdOutputTest {
             assertThat(server.entries).isEmpty();
             assertImport(server, dump, ExitCode.OK, "Imported 2004 entries");
             assertThat(server.entries.get("session/1".getBytes(UTF_8))).isEqualTo("ann".getBytes(UTF_8));
-            assertThat(shell.input(keysOnly.getBytes(UTF_8)).run("import", "-", "--empty-values", "-u", server.url()))
+            assertThat(shell.input(keysOnly.getBytes(UTF_8))
+                            .run("import", "-", "--empty-values", "--leave-out=leases", "-u", server.url()))
                     .isEqualTo(ExitCode.OK);
             assertThat(server.entries.values()).hasSize(2004).allMatch(value -> value.length == 0);
         }

@@ -210,10 +210,10 @@ class FollowTest extends FollowFixture {
         run(ExitCode.FAILED, "import", source, "--finish");
         assertThat(shell.err()).contains("has no unfinished move", remedy);
         assertThat(stored()).containsKey("a b/n");
-        run(ExitCode.OK, "import", source, "--prefix", "beside/");
+        run(ExitCode.OK, "import", source + "/0", "--prefix", "beside/");
 
         run(ExitCode.OK, "import", source, "--finish", "--prefix", "a b/");
-        run(ExitCode.OK, "import", source, "--mirror", "--yes");
+        run(ExitCode.OK, "import", source + "/0", "--mirror", "--yes", "--replace-live-data", "--allow-empty-source");
         assertThat(stored()).isEmpty();
     }
 
@@ -253,7 +253,7 @@ class FollowTest extends FollowFixture {
         assertThat(flushing.ends(ExitCode.FAILED)).contains("has changed");
         assertThat(stored()).containsOnlyKeys("mark");
 
-        Import ending = new Import(as("", redis), "--mirror", "--yes").following();
+        Import ending = new Import(as("", redis), "--mirror", "--yes", "--allow-empty-source").following();
         catchUp(redis, "");
         run(ExitCode.OK, "del", "--prefix", "@redis-db/move/", "--yes");
         ending.stop();
@@ -265,7 +265,7 @@ class FollowTest extends FollowFixture {
         RedisAddress redis = startRedis(NO_DELAY);
         send(varve(), "SET @redis-db/1/foreign 1");
         send(redis, "SET a 1", "SET @z 1", "RPUSH z 1");
-        Import one = new Import(as("", redis)).following();
+        Import one = new Import(as("", redis) + "/0").following();
         send(redis, "FLUSHALL", "SET b 1", "SELECT 1", "SET unread 1", "FLUSHDB");
         one.finish();
         assertThat(stored()).containsOnlyKeys("@redis-db/1/foreign", "b");
@@ -333,7 +333,7 @@ class FollowTest extends FollowFixture {
                 "tls-cert-file " + pem,
                 "tls-key-file " + pem,
                 "user copier on >s3cret +psync +replconf +info +ping");
-        String source = "rediss://copier:s3cret@127.0.0.1:" + port;
+        String source = "rediss://copier:s3cret@127.0.0.1:" + port + "/0";
         send(redis, "SET n 1 EX 9000");
         send(varve(), "MSET app:stale 1 app:n 7 foreign 1");
 

@@ -34,7 +34,8 @@ class MirrorTest extends RedisFixture {
         assertThat(stored()).hasSize(2502);
 
         shell.input("y\n".getBytes(UTF_8));
-        run(ExitCode.OK, "import", url, "--mirror", "--match", "j*s");
+        url += "/0";
+        run(ExitCode.OK, "import", url, "--mirror", "--match", "j*s", "--allow-empty-source");
         assertThat(shell.err()).contains("1 key that is not in Redis: 'jobs'", "Deleted 1 key.");
         run(ExitCode.OK, "import", url, "--mirror", "--yes", "-o", "json");
         assertThat(shell.out().strip().replace('"', '\''))
@@ -90,7 +91,7 @@ class MirrorTest extends RedisFixture {
         assertThat(shell.out()).contains("2 keys: no difference", "this user may read");
 
         loadLibrary(redis, LIBRARY);
-        run(ExitCode.OK, "import", url);
+        run(ExitCode.OK, "import", url, "--leave-out", "functions");
         assertThat(shell.err()).contains("Not imported: 1 library", "admin");
         run(ExitCode.FAILED, "import", url, "--resp", resp());
         assertThat(shell.err()).contains("Imported 2 entries", "name=shop' cannot be loaded", "admin");
@@ -124,7 +125,7 @@ class MirrorTest extends RedisFixture {
         call(varve(), "MOVE large 1");
         call(varve(), "MOVE small:300 1");
 
-        run(ExitCode.OK, "import", "redis://" + resp() + "/1", "--prefix", "copy/");
+        run(ExitCode.OK, "import", "redis://" + resp() + "/1", "--prefix", "copy/", "--leave-out", "writes");
 
         assertExpiringFields("copy/");
     }

@@ -137,7 +137,7 @@ class MoveOnShardsTest extends FollowFixture {
         send(redis, "SAVE");
         Path dump = directory.resolve("redis-" + redis.port()).resolve("dump.rdb");
         change("put stale 1");
-        succeed("import " + dump + " --mirror --yes");
+        succeed("import " + dump + " --mirror --yes --replace-live-data");
         verify(redis);
         String log = "*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n".repeat(2);
         succeed("import " + Files.writeString(directory.resolve("log.aof"), log) + " --prefix log/");

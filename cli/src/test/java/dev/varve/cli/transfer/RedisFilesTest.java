@@ -105,9 +105,9 @@ class RedisFilesTest extends RedisFixture {
         assertThat(call(varve(), "XACK s g 1-1")).isEqualTo("1");
 
         run(ExitCode.FAILED, "import", log.toString());
-        assertThat(shell.err()).contains("The target has 3 keys");
+        assertThat(shell.err()).contains("add --mirror --yes --replace-live-data");
         send(varve(), "SET stale 1");
-        run(ExitCode.OK, "import", log.toString(), "--mirror", "--yes");
+        run(ExitCode.OK, "import", log.toString(), "--mirror", "--yes", "--replace-live-data");
         assertThat(stored()).containsOnlyKeys("n");
         assertThat(call(varve(), "LLEN @redis-db/3/list")).isEqualTo("2");
     }

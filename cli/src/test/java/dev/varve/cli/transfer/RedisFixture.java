@@ -16,6 +16,7 @@ import dev.varve.server.VarveServer;
 import dev.varve.testkit.MissingTool;
 import dev.varve.testkit.network.FreePort;
 import dev.varve.transfer.Meter;
+import dev.varve.transfer.follow.Move;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;
 import java.io.BufferedReader;
@@ -173,7 +174,9 @@ abstract class RedisFixture {
         try (VarveClient client = VarveClient.connect(url(server));
                 RangeReader reader = client.entries(RangeQuery.prefix(new byte[0]))) {
             for (Entry entry = reader.nextEntry(); entry != null; entry = reader.nextEntry()) {
-                stored.put(new String(entry.key(), UTF_8), entry);
+                if (!Move.isFinishedMark(entry.key())) {
+                    stored.put(new String(entry.key(), UTF_8), entry);
+                }
             }
         }
         return stored;

@@ -60,7 +60,7 @@ class RedisImportTest extends RedisFixture {
         assertThat(shell.err()).contains("NOAUTH", "REDISCLI_AUTH");
         assertThat(importFrom("redis://:wr0ng@" + place)).isEqualTo(ExitCode.FAILED);
         assertThat(shell.err()).contains("WRONGPASS").doesNotContain("wr0ng");
-        assertThat(importFrom("redis://default:s3cret@" + place, "--prefix", "r/"))
+        assertThat(importFrom("redis://default:s3cret@" + place + "/0", "--prefix", "r/"))
                 .as(shell.err())
                 .isEqualTo(ExitCode.OK);
         assertThat(shell.err())
@@ -116,7 +116,7 @@ class RedisImportTest extends RedisFixture {
             }
         }
         assertThat(importFrom(as("default", address) + "/3", "--all-databases")).isEqualTo(ExitCode.USAGE);
-        assertThat(importFrom(as("reader", address), "--all-databases"))
+        assertThat(importFrom(as("reader", address), "--all-databases", "--leave-out", "functions"))
                 .as(shell.err())
                 .isEqualTo(ExitCode.OK);
         assertThat(shell.err()).contains("Imported 257 entries");
@@ -289,7 +289,7 @@ class RedisImportTest extends RedisFixture {
             assertThat(importFrom(as(user, address))).isEqualTo(ExitCode.FAILED);
             assertThat(shell.err())
                     .contains("Imported 2 entries", "may not read them: 2", "'other'", "'log:1'", "--match");
-            assertThat(importFrom(as(user, address), "--match", "app:*"))
+            assertThat(importFrom(as(user, address), "--match", "app:*", "--leave-out", "functions"))
                     .as(shell.err())
                     .isEqualTo(ExitCode.OK);
             assertThat(stored()).containsOnlyKeys("app:1", "app:2");

@@ -49,7 +49,7 @@ class RespFinderTest extends RedisFixture {
         assertThat(shell.err()).contains(remedy);
         assertThat(stored()).isEmpty();
 
-        run(ExitCode.OK, "import", as("", redis));
+        run(ExitCode.FAILED, "import", as("", redis));
         assertThat(shell.err()).contains("Not imported: 1 library", remedy);
         run(ExitCode.OK, "import", as("", redis), "--verify");
         assertThat(shell.out()).contains("The functions were not compared", remedy);

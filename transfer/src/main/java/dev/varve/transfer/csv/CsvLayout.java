@@ -20,10 +20,17 @@ import java.util.stream.Collectors;
  * @param rowsBefore how many rows stand before the first entry
  * @param width how many columns there are
  * @param columns the places of columns, from 0, by what they mean, such as {@link #KEY}
+ * @param others the names of the columns that are not imported; empty if there are none
  * @param remark says how the file is read
  */
 record CsvLayout(
-        char delimiter, boolean hasBlanks, int rowsBefore, int width, Map<String, Integer> columns, String remark) {
+        char delimiter,
+        boolean hasBlanks,
+        int rowsBefore,
+        int width,
+        Map<String, Integer> columns,
+        String others,
+        String remark) {
 
     static final String KEY = "key";
     static final String VALUE = "value";
@@ -49,7 +56,7 @@ record CsvLayout(
     static CsvLayout of(SourceText text, CsvHints options) throws IOException {
         CsvSample sample = CsvSample.of(text, options.delimiter());
         if (sample.rows().isEmpty()) {
-            return new CsvLayout(sample.delimiter(), false, 0, 0, Map.of(), "The file has no rows.");
+            return new CsvLayout(sample.delimiter(), false, 0, 0, Map.of(), "", "The file has no rows.");
         }
         List<String> chosen = options.columns();
         boolean hasHeader = !Boolean.FALSE.equals(options.header());
@@ -173,6 +180,7 @@ record CsvLayout(
                 headerAt + 1 + (sample.hasDelimiterRow() ? 1 : 0),
                 width,
                 columns,
+                others.isEmpty() ? "" : show(others),
                 remark);
     }
 

@@ -13,6 +13,7 @@ import dev.varve.storage.StoreOptions;
 import dev.varve.transfer.Prefix;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.importer.Item;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.text.SourceText;
 import java.io.IOException;
@@ -34,6 +35,7 @@ public final class CsvSource implements Source {
     private final byte[] prefix;
     private final CsvLayout layout;
     private final CsvReader reader;
+    private final boolean areColumnsChosen;
     private long next;
     private long rowsWithBlanks;
     private long firstLineWithBlanks;
@@ -42,6 +44,7 @@ public final class CsvSource implements Source {
         this.text = text;
         this.prefix = prefix;
         this.layout = CsvLayout.of(text, options);
+        this.areColumnsChosen = options.columns() != null;
         this.reader = new CsvReader(text.name(), text.text(), layout.delimiter(), CELL_BYTES_MAX, layout.hasBlanks());
         for (int i = 0; i < layout.rowsBefore(); i++) {
             reader.next();
@@ -61,6 +64,13 @@ public final class CsvSource implements Source {
     @Override
     public List<String> remarks() {
         return List.of(layout.remark());
+    }
+
+    @Override
+    public List<Loss> losses() {
+        return areColumnsChosen || layout.others().isEmpty()
+                ? List.of()
+                : List.of(new Loss(Loss.Kind.COLUMNS, "These columns were left out: " + layout.others() + "."));
     }
 
     @Override

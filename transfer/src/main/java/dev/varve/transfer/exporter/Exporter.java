@@ -15,6 +15,7 @@ import dev.varve.transfer.Prefix;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Reads a range and hands its entries to a sink; reads on behind the last one when the server was away. One thread. */
@@ -29,6 +30,8 @@ public final class Exporter {
     private final byte[] prefix;
     /** Whether the server answers from what it has itself, also while nobody leads. */
     private final boolean stale;
+
+    private final Predicate<Listed> isExported;
 
     private long written;
     private long writtenBytes;
@@ -45,7 +48,15 @@ public final class Exporter {
 
     private long begunBytes;
 
-    public Exporter(VarveClient client, Outage outage, Meter progress, byte[] prefix, boolean stale) {
+    /** @param isExported false for a key that holds no data. It may throw to end the export */
+    public Exporter(
+            VarveClient client,
+            Outage outage,
+            Meter progress,
+            byte[] prefix,
+            boolean stale,
+            Predicate<Listed> isExported) {
+        this.isExported = isExported;
         this.client = client;
         this.outage = outage;
         this.progress = progress;
@@ -96,6 +107,9 @@ public final class Exporter {
     private void write(Listed listed, Sink sink) throws IOException {
         if (!Arrays.equals(listed.key(), begun)) {
             endCollection();
+        }
+        if (!isExported.test(listed)) {
+            return;
         }
         switch (listed) {
             case Entry entry -> {

@@ -33,6 +33,11 @@ final class FarDeadlines {
         return looksPostponed ? START_MILLIS - MARGIN_MILLIS : millis;
     }
 
+    /** Returns whether a deadline lies in the window. */
+    static boolean isPostponed(long millis) {
+        return millis >= START_MILLIS && millis < END_MILLIS;
+    }
+
     /** Returns false if a key with this time left has certainly no postponed deadline. */
     static boolean mayBePostponed(Duration timeLeft) {
         return timeLeft.toMillis() > START_MILLIS - WINDOW_MILLIS;

@@ -1,5 +1,7 @@
 package dev.varve.transfer.follow;
 
+import dev.varve.transfer.TransferException;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisSource;
 import java.io.IOException;
@@ -21,6 +23,9 @@ public final class Following {
     private final RedisAddress address;
     private final RedisSource.Connector connector;
     private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
+    private volatile boolean isOrderedToStop;
+
+    /** The followers learn of the order only when the {@link SourceWatch} has begun. */
     private volatile boolean isStopping;
 
     public Following(Move move, RedisAddress address, RedisSource.Connector connector) {
@@ -31,33 +36,70 @@ public final class Following {
 
     /** Lets {@link #run} apply all that the source has now, and take the last step. For any thread. */
     public void stop() {
-        isStopping = true;
-    }
-
-    public boolean isStopping() {
-        return isStopping;
+        isOrderedToStop = true;
     }
 
     /** Returns when the move is finished. An interrupt of this thread, while it shows the lag, is a {@link #stop}. */
     public void run() {
         Masters masters = new Masters(address, connector);
+        SourceWatch watch = new SourceWatch(move, masters);
+        watch.requireAllDatabases();
+        move.countSourceBy(watch::keys);
         if (move.begin(address.toString(), masters.slots(), masters::histories)) {
             if (masters.slots().size() > 1) {
                 move.display()
                         .say("This is a Redis Cluster. Import follows its "
                                 + masters.slots().size() + " masters.");
             }
-            follow(masters);
+            follow(masters, watch);
             try {
                 masters.refresh(); // A new master could have keys that no stream has brought.
             } catch (IOException e) {
                 throw RedisSource.unreachable(address, e);
             }
+            watch.requireAllDatabases();
+            requireRest(watch);
+        } else {
+            watch.begin();
+            if (move.hasOtherFingerprint(watch.fingerprint())) {
+                missed("Redis was restarted or has taken writes since the last step began.");
+            }
         }
-        move.finish();
+        move.finish(watch.fingerprint(), () -> {
+            String writes = watch.writes();
+            if (writes != null) {
+                missed(writes);
+            } else {
+                watch.warnOfIdleWriters();
+            }
+        });
     }
 
-    private void follow(Masters masters) {
+    /** Before the last step, the move can still get the writes. */
+    private void requireRest(SourceWatch watch) {
+        if (move.leavesOut(Loss.Kind.WRITES)) {
+            return;
+        }
+        watch.awaitRest();
+        String writes = watch.writes();
+        if (writes != null) {
+            String remedy = " Stop the writers, and repeat the command. Varve would lack their next writes.";
+            throw new TransferException(new Loss(Loss.Kind.WRITES, writes + remedy).refusal());
+        }
+    }
+
+    /** Once the last step has begun, keys may have expired. So only a new copy can bring further writes. */
+    private void missed(String writes) {
+        if (!move.leavesOut(Loss.Kind.WRITES)) {
+            throw new TransferException(
+                    writes + " Varve may lack these writes, and the last step of the move has begun."
+                            + " If no program uses Varve yet, stop the writers, and copy again with --restart --mirror --yes"
+                            + " --replace-live-data. To keep the data as they are, add --finish.");
+        }
+        move.display().say(writes + " Varve may lack these writes.");
+    }
+
+    private void follow(Masters masters, SourceWatch watch) {
         ReentrantLock copying = new ReentrantLock(true);
         CountDownLatch running = new CountDownLatch(masters.slots().size());
         List<Follower> followers = new ArrayList<>();
@@ -76,8 +118,14 @@ public final class Following {
         }
         try {
             while (!hasEnded(running) && failure.get() == null) {
+                if (isOrderedToStop && !isStopping) {
+                    watch.begin();
+                    isStopping = true;
+                }
                 showLag(followers);
             }
+        } catch (RuntimeException e) {
+            failure.compareAndSet(null, e);
         } finally {
             followers.forEach(Follower::close);
         }
@@ -103,7 +151,7 @@ public final class Following {
     private void showLag(List<Follower> followers) {
         LongSummaryStatistics lags =
                 followers.stream().mapToLong(Follower::lagNanos).summaryStatistics();
-        if (lags.getMin() >= 0 && !isStopping) {
+        if (lags.getMin() >= 0 && !isOrderedToStop) {
             move.display().lag(lags.getMax());
         }
     }

@@ -13,6 +13,7 @@ import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.importer.Importer;
 import dev.varve.transfer.importer.Journal;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.redis.RedisKey;
 import java.io.IOException;
@@ -24,19 +25,28 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A move as its target knows it. From the first copied key to the last step, the target has one key with a
  * {@link Position} for each master: {@code @redis-db/move/one/PREFIX/SLOTS}, or {@code all} in place of {@code one}
- * for all databases. The prefix is percent-encoded, and the slots are a digest. Thread-safe.
+ * for all databases. The prefix is percent-encoded, and the slots are a digest. The last step replaces these keys
+ * by one that has {@code finished} in place of the slots. Thread-safe.
  */
 public final class Move {
 
     /** No database of Redis clients lists these keys. */
     public static final String STATE_PREFIX = RedisKey.STATE;
 
+    /** Ends the key that stays after the last step. It tells later imports that programs may use the keys. */
+    static final String FINISHED = "finished";
+
     private static final int FORBIDDEN = 403;
+
+    // In the last step, the offset of a position is one of these, or the fingerprint of the source.
+    private static final long NO_FINGERPRINT = 0;
+    private static final long INCOMPLETE_COPY = -1;
 
     /**
      * What the user has asked for.
@@ -46,8 +56,19 @@ public final class Move {
      * @param restarts whether to copy again, although the position allows to go on
      * @param mirrors whether the keys of the scope are to be replaced
      * @param isConfirmed whether they may be deleted for that
+     * @param allowsEmptySource whether they may be deleted although the source has lost its keys
+     * @param replacesLiveData whether they may be deleted although a move has finished there
+     * @param leftOut what the target may lack
      */
-    public record Options(Duration patience, int parallel, boolean restarts, boolean mirrors, boolean isConfirmed) {}
+    public record Options(
+            Duration patience,
+            int parallel,
+            boolean restarts,
+            boolean mirrors,
+            boolean isConfirmed,
+            boolean allowsEmptySource,
+            boolean replacesLiveData,
+            Set<Loss.Kind> leftOut) {}
 
     private final Target target;
     private final Scope scope;
@@ -68,6 +89,10 @@ public final class Move {
     private final Set<String> uncopied = new HashSet<>();
     private final Set<String> obsolete = new HashSet<>();
 
+    /** The state keys of the masters whose slots have keys that no copy of this move has brought. */
+    private final Set<String> foreign = new HashSet<>();
+
+    private volatile ToLongFunction<Slots> sourceKeys = _ -> Integer.MAX_VALUE;
     private volatile boolean isUnfinished;
 
     public Move(VarveClient client, Port.Opener port, Scope scope, Options options, Ticker ticker, Display display) {
@@ -100,7 +125,11 @@ public final class Move {
         return new Outage(options.patience, ticker, display::say);
     }
 
-    /** Whether the target has keys of this move, and lacks its last step. */
+    boolean leavesOut(Loss.Kind kind) {
+        return options.leftOut.contains(kind);
+    }
+
+    /** Whether the target has keys of this move, and its last step has not begun. */
     public boolean isUnfinished() {
         return isUnfinished;
     }
@@ -122,14 +151,19 @@ public final class Move {
     synchronized boolean begin(String source, List<Slots> masters, Supplier<Set<String>> histories) {
         origin = source;
         Map<String, Position> stored = positions();
-        others().requireNoneIn(scope.ranges());
+        UnfinishedMoves others = others();
+        others.requireNoneIn(scope.ranges());
         boolean isOwn = !stored.isEmpty()
                 && (stored.values().stream().allMatch(at -> at.origin().equals(source))
                         || stored.values().stream().map(Position::history).anyMatch(histories.get()::contains));
         boolean isFinishing =
                 stored.values().stream().anyMatch(at -> at.history().equals(Position.FINISHING));
-        isUnfinished = isOwn;
+        isUnfinished = isOwn && !isFinishing;
         if (isOwn && isFinishing && !options.restarts) {
+            if (stored.values().stream().anyMatch(Move::isIncomplete)) {
+                throw new TransferException("The copy is incomplete, and --finish has begun the last step. Repeat"
+                        + " --finish, or copy again with --restart --mirror --yes --replace-live-data.");
+            }
             reached.putAll(stored);
             return false;
         }
@@ -138,10 +172,11 @@ public final class Move {
         if (!caches.isComplete()) {
             display.say("This user cannot see all quotas. Make sure that none evicts keys of this import.");
         }
-        if (!isOwn || isFinishing) { // Programs may use these keys.
-            requireReplaceable();
-        }
         List<String> keys = masters.stream().map(this::stateKey).toList();
+        if (!isOwn || isFinishing) { // Programs may use these keys.
+            requireReplaceable(isFinishing || others.hasFinishedIn(scope.ranges()));
+            foreign.addAll(keys);
+        }
         boolean isSameLayout = stored.keySet().equals(Set.copyOf(keys));
         boolean resumes = isOwn && isSameLayout && !options.restarts;
         if (isOwn && !isSameLayout) {
@@ -156,9 +191,12 @@ public final class Move {
         return true;
     }
 
-    private void requireReplaceable() {
-        long keys = scope.ranges().stream().mapToLong(target::count).sum();
+    private void requireReplaceable(boolean isLive) {
+        long keys = count(Slots.ALL);
         wasEmpty = keys == 0;
+        if (keys > 0 && isLive && !options.replacesLiveData) {
+            throw UnfinishedMoves.liveData(options.mirrors && options.isConfirmed ? "" : "--mirror --yes ");
+        }
         if (keys > 0 && !(options.mirrors && options.isConfirmed)) {
             throw new TransferException("The target has " + Wording.count(keys, "key") + " where this import writes."
                     + " Commands such as INCR need an exact copy, so nothing was imported. Add "
@@ -171,10 +209,17 @@ public final class Move {
     private Map<String, Position> positions() {
         Map<String, Position> positions = new HashMap<>();
         onState(() -> target.scan(RangeQuery.prefix(bytes(statePrefix)), listed -> {
-            String text = listed instanceof Entry entry ? new String(entry.value(), ISO_8859_1) : "";
-            positions.put(new String(listed.key(), ISO_8859_1), Position.parse(text));
+            if (!isFinishedMark(listed.key())) {
+                String text = listed instanceof Entry entry ? new String(entry.value(), ISO_8859_1) : "";
+                positions.put(new String(listed.key(), ISO_8859_1), Position.parse(text));
+            }
         }));
         return positions;
+    }
+
+    /** Returns whether a key of Varve only says that a move has finished. */
+    public static boolean isFinishedMark(byte[] key) {
+        return RedisKey.isState(key) && new String(key, ISO_8859_1).endsWith("/" + FINISHED);
     }
 
     private void onState(Runnable request) {
@@ -222,8 +267,47 @@ public final class Move {
 
     // ---- Copies ----
 
+    /** Sets how the keys of a master are counted, before its copy replaces those of the target. */
+    void countSourceBy(ToLongFunction<Slots> keys) {
+        sourceKeys = keys;
+    }
+
+    /**
+     * Refuses a copy from a source that has lost its keys, as in a restart without persistence. Its programs write on,
+     * so it need not be quite empty.
+     */
+    private void requireFullSource(Slots slots) {
+        boolean isForeign = foreign.contains(stateKey(slots));
+        if (options.allowsEmptySource || (isForeign && wasEmpty)) {
+            return;
+        }
+        long coming = sourceKeys.applyAsLong(slots);
+        long keys = isForeign && coming > 0 ? 0 : count(slots);
+        if (keys > 2 * coming) {
+            String has = coming == 0 ? "no keys" : "only " + Wording.count(coming, "key");
+            throw new TransferException("The source has " + has + ", and its copy would replace "
+                    + Wording.count(keys, "key") + " of Varve. It may have lost its data in a restart, so these keys"
+                    + " were not deleted. To delete them, add --allow-empty-source.");
+        }
+    }
+
+    private long count(Slots slots) {
+        if (slots.equals(Slots.ALL)) {
+            return scope.ranges().stream().mapToLong(target::count).sum();
+        }
+        Predicate<byte[]> names = slots.names();
+        long[] count = {0};
+        for (int database : scope.databases()) {
+            for (RangeQuery range : scope.ranges(database)) {
+                target.select(range, key -> names.test(scope.name(database, key)), keys -> count[0] += keys.size());
+            }
+        }
+        return count[0];
+    }
+
     /** Stores that a master needs a new copy, and returns that position. */
     synchronized Position reset(Slots slots) {
+        requireFullSource(slots);
         Position copying = new Position(origin, Position.COPYING, ticker.nanos(), 0, true, 0);
         WriteBatch batch = new WriteBatch();
         uncopied.add(stateKey(slots));
@@ -235,6 +319,7 @@ public final class Move {
             }
         });
         onState(() -> target.write(batch));
+        foreign.remove(stateKey(slots));
         uncopied.clear();
         obsolete.clear();
         isUnfinished = true;
@@ -315,39 +400,65 @@ public final class Move {
             throw new TransferException("The target has no unfinished move with this --prefix and --all-databases."
                     + (others.isEmpty() ? "" : " It has another one: run " + String.join(" or ", others) + "."));
         }
-        finish(stored);
-        return stored.values().stream().noneMatch(at -> at.history().equals(Position.COPYING));
+        boolean isComplete = stored.values().stream().noneMatch(Move::isIncomplete);
+        display.say("Varve keeps the data that it has. It lacks any later write of the source.");
+        finish(stored, isComplete ? NO_FINGERPRINT : INCOMPLETE_COPY, () -> {});
+        return isComplete;
     }
 
-    /** Takes the last step, if the target still has the positions that were {@link #reached}. */
-    synchronized void finish() {
+    private static boolean isIncomplete(Position at) {
+        return at.history().equals(Position.COPYING)
+                || (at.history().equals(Position.FINISHING) && at.offset() == INCOMPLETE_COPY);
+    }
+
+    /** Whether an interrupted last step may have begun with another state of the source. */
+    synchronized boolean hasOtherFingerprint(long fingerprint) {
+        return reached.values().stream().anyMatch(at -> at.offset() != fingerprint);
+    }
+
+    /** Takes the last step of a move whose source cannot change. */
+    void finish() {
+        finish(NO_FINGERPRINT, () -> {});
+    }
+
+    /**
+     * Takes the last step, if the target still has the positions that were {@link #reached}.
+     *
+     * @param fingerprint that of the source, for a run that repeats this step
+     * @param lastCheck runs when the deadlines are set. If it throws, the move stays in its last step
+     */
+    synchronized void finish(long fingerprint, Runnable lastCheck) {
         if (reached.values().stream().noneMatch(at -> at.history().equals(Position.FINISHING))) {
             Caches.in(scope, target).requireNoEviction();
         }
-        finish(reached);
+        finish(reached, fingerprint, lastCheck);
     }
 
-    /** Sets the deadlines, and deletes the state. */
-    private void finish(Map<String, Position> stored) {
+    /** Sets the deadlines, and replaces the positions by the mark of a finished move. */
+    private void finish(Map<String, Position> stored, long fingerprint, Runnable lastCheck) {
         boolean datesFields = stored.values().stream().anyMatch(Position::datesFields);
         Map<String, Position> marks = new HashMap<>();
         WriteBatch marking = requiring(stored);
         stored.forEach((key, at) -> {
-            Position mark = new Position(at.origin(), Position.FINISHING, 0, 0, datesFields, 0);
+            Position mark = new Position(at.origin(), Position.FINISHING, fingerprint, 0, datesFields, 0);
             marks.put(key, mark);
             marking.put(bytes(key), bytes(mark.text()));
             deleteTicket(at, marking);
         });
         require(target.writeIf(marking) || positions().equals(marks));
+        isUnfinished = false;
         long deadlines;
         try (Port port = target.port();
                 Display.Task task = display.begin("deadlines", -1, true)) {
             deadlines = new LastStep(target, port, task).run(scope.ranges(), datesFields);
+        } catch (RuntimeException e) {
+            display.say("The last step is incomplete, so some keys do not expire. The same command repeats it.");
+            throw e;
         }
-        WriteBatch ending = requiring(marks);
+        lastCheck.run();
+        WriteBatch ending = requiring(marks).put(bytes(statePrefix + FINISHED), bytes(FINISHED));
         marks.keySet().forEach(key -> ending.delete(bytes(key)));
         require(target.writeIf(ending) || positions().isEmpty());
-        isUnfinished = false;
         display.say("Set " + Wording.count(deadlines, "deadline") + ". The move is finished.");
     }
 

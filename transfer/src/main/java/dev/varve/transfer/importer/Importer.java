@@ -55,6 +55,7 @@ public final class Importer {
     private final Meter progress;
     private final boolean keepGoing;
     private final Flight flight;
+    private final Delays delays;
 
     private final AtomicLong sent = new AtomicLong();
     private final AtomicLong sentBytes = new AtomicLong();
@@ -107,6 +108,7 @@ public final class Importer {
         this.progress = progress;
         this.keepGoing = keepGoing;
         this.flight = new Flight(parallel, this::work);
+        this.delays = new Delays(progress);
     }
 
     /**
@@ -294,8 +296,11 @@ public final class Importer {
             }
             return;
         }
+        boolean hasDeadlines = entries.stream().anyMatch(entry -> entry.item().hasDeadline());
+        int repeats = 0;
         while (true) {
             try {
+                long sentAt = Delays.nowMillis();
                 if (entries.size() == 1) {
                     put(entries.getFirst());
                 } else if (isPlainText) {
@@ -304,6 +309,9 @@ public final class Importer {
                     write(entries);
                 }
                 outage.answered();
+                if (hasDeadlines && delays.mustRepeat(sentAt, repeats++)) {
+                    continue;
+                }
                 acknowledged(entries);
                 return;
             } catch (RefusedException e) {
@@ -353,7 +361,12 @@ public final class Importer {
                 remove(List.of(item));
                 return;
             } else if (!hasOnlyStrings) {
+                long sentAt = Delays.nowMillis();
                 sequence.send(item, part, client, outage);
+                for (int repeats = 0; item.hasDeadline() && delays.mustRepeat(sentAt, repeats); repeats++) {
+                    sentAt = Delays.nowMillis();
+                    sequence.sendDeadline(item, part, client, outage);
+                }
                 acknowledged(List.of(Ready.of(item, new byte[0])));
                 return;
             }

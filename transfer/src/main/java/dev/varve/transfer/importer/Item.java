@@ -77,6 +77,11 @@ public record Item(
         return new Item(ordinal, key, valueBytes, steps, checksum, ttl, value, part, now);
     }
 
+    /** Whether the key ends at a point in time, and not some time after its write. */
+    boolean hasDeadline() {
+        return ttl != null && ttlStart != null;
+    }
+
     /** Returns the time to live for a write that is sent now. */
     @Nullable
     Duration timeLeft() {

@@ -103,7 +103,8 @@ final class PartSequence {
 
     /** Notes the revision of the write that has stored a part. */
     private void written(CollectionPart part, @Nullable String writeRevision) {
-        revision = part.items().isEmpty() ? null : writeRevision;
+        boolean exists = !part.items().isEmpty() || (part.part() > 0 && revision != null);
+        revision = exists ? writeRevision : null;
         if (part.type().equals("hash") && part.items().stream().anyMatch(item -> item.size() > 2)) {
             datesFields = true;
         }
@@ -144,6 +145,13 @@ final class PartSequence {
                 mayBeStored |= e instanceof OutcomeUnknownException;
                 outage.pauseOrThrow(e);
             }
+        }
+    }
+
+    /** Sets the deadline of a stored part again, by a later part without items. */
+    void sendDeadline(Item item, CollectionPart part, VarveClient client, Outage outage) {
+        if (revision != null) {
+            send(item, new CollectionPart(key, part.type(), 1, List.of(), part.ttl()), client, outage);
         }
     }
 

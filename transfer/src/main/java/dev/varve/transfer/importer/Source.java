@@ -42,6 +42,11 @@ public interface Source extends AutoCloseable {
         return Map.of();
     }
 
+    /** After the last item, returns what is no item, and so does not reach the target. */
+    default List<Loss> losses() {
+        return List.of();
+    }
+
     /** Whether the items that were read are all that there is to import. */
     default boolean isWhole() {
         return true;

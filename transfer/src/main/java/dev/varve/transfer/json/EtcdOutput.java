@@ -2,6 +2,8 @@ package dev.varve.transfer.json;
 
 import dev.varve.client.Entry;
 import dev.varve.transfer.TransferException;
+import dev.varve.transfer.Wording;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.text.SourceText;
 import java.io.IOException;
 import java.io.InputStream;
@@ -109,13 +111,15 @@ final class EtcdOutput {
         return entries >= total;
     }
 
+    List<Loss> losses() {
+        String message = Wording.count(withLease, "key has", "keys have")
+                + " a lease in etcd. Import does not keep leases, so such keys do not expire in Varve.";
+        return withLease == 0 ? List.of() : List.of(new Loss(Loss.Kind.LEASES, message));
+    }
+
     /** What the user should know at the end. */
     List<String> findings() {
         List<String> findings = new ArrayList<>();
-        if (withLease > 0) {
-            findings.add(
-                    withLease + " keys have a lease in etcd. Import does not keep it: they do not expire in Varve.");
-        }
         if (entries < total) {
             findings.add("This is only a part: " + entries + " of " + total + " keys. Repeat etcdctl without --limit.");
         }

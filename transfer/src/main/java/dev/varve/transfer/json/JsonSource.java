@@ -10,6 +10,7 @@ import dev.varve.transfer.Prefix;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.importer.Item;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.text.SourceText;
 import java.io.IOException;
@@ -134,6 +135,11 @@ public final class JsonSource implements Source {
                     + firstLonePart + ". They were added to what the server had.");
         }
         return etcd == null ? List.of() : etcd.findings();
+    }
+
+    @Override
+    public List<Loss> losses() {
+        return etcd == null ? List.of() : etcd.losses();
     }
 
     @Override

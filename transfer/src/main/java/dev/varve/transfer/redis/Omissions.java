@@ -2,11 +2,13 @@ package dev.varve.transfer.redis;
 
 import dev.varve.client.Keys;
 import dev.varve.transfer.Wording;
+import dev.varve.transfer.importer.Loss;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /** Counts what an import from Redis, or an export to it, could not bring, and names some of the keys. */
 public final class Omissions {
@@ -102,6 +104,17 @@ public final class Omissions {
                     });
         });
         return findings;
+    }
+
+    /** Returns what an import of one database leaves out; null if no other database has keys. */
+    public static @Nullable Loss ofOtherDatabases(RedisInfo info) {
+        List<String> others = info.databases().stream()
+                .filter(number -> number != info.address().database() && info.keys(number) > 0)
+                .map(number -> Wording.count(info.keys(number), "key") + " in database " + number)
+                .toList();
+        String message =
+                "Redis also has " + String.join(", ", others) + ". Without --all-databases, they are left out.";
+        return others.isEmpty() ? null : new Loss(Loss.Kind.DATABASES, message);
     }
 
     /** Returns the types of modules, each with its number of keys. */

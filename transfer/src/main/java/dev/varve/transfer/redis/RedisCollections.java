@@ -74,12 +74,13 @@ public final class RedisCollections {
      * @param fieldsMayExpire whether the server may have hashes whose fields expire
      */
     public void read(RedisConnection redis, boolean hasTransactions, boolean fieldsMayExpire) throws IOException {
-        if (!undated.isEmpty()) {
-            readDeadlines(redis);
-        } else if (large.isEmpty()) {
+        if (undated.isEmpty() && large.isEmpty()) {
             readGroup(redis, fieldsMayExpire);
-        } else {
+        } else if (undated.isEmpty()) {
             readPiece(redis, hasTransactions, fieldsMayExpire);
+        }
+        while (!undated.isEmpty()) { // At once, since their times to live count from now.
+            readDeadlines(redis);
         }
     }
 

@@ -8,12 +8,14 @@ import dev.varve.protocol.ItemsJson;
 import dev.varve.protocol.ParameterText;
 import dev.varve.redis.Database;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.Ticker;
 import dev.varve.transfer.Prefix;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.importer.Item;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.redis.RedisConnection.Refusal;
 import java.io.EOFException;
@@ -24,6 +26,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Deque;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedSet;
@@ -42,7 +45,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The masters of a cluster are read one after the other, as are several databases. Before and after each scan, the
  * server must show that it has all its keys: see {@link RedisInfo#requireData} and
- * {@link RedisCluster#requireSameSlots}.
+ * {@link RedisCluster#requireSameSlots}. At the end, each server shows whether it has taken writes meanwhile.
  */
 public final class RedisSource implements Source {
 
@@ -96,6 +99,10 @@ public final class RedisSource implements Source {
     private long next;
     private long steps;
 
+    /** The counts of each server before the first key was read. The end removes those it has compared. */
+    private final Map<RedisAddress, WriteCounts> counts = new LinkedHashMap<>();
+
+    private final List<Loss> losses = new ArrayList<>();
     private final Omissions omissions = new Omissions();
     private final RedisCollections collections = new RedisCollections(omissions, this::add);
 
@@ -140,6 +147,9 @@ public final class RedisSource implements Source {
             for (RedisAddress node : nodes.reversed()) {
                 begin(node);
                 size = size >= 0 && match == null && redis.ask("DBSIZE") instanceof Long count ? size + count : -1;
+                if (node.database() == address.database()) {
+                    counts.put(node, WriteCounts.of(redis, node));
+                }
             }
         } catch (IOException e) {
             close();
@@ -201,9 +211,41 @@ public final class RedisSource implements Source {
     /** Checks the node that was scanned, and goes on to the next one. */
     private void finish() throws IOException {
         requireAllKeys(RedisInfo.of(redis, info.address()));
+        if (nodes.size() == 1) {
+            findLosses();
+        }
         nodes.removeFirst();
         if (!nodes.isEmpty()) {
             begin(nodes.getFirst());
+        }
+    }
+
+    private void findLosses() throws IOException {
+        for (WriteCounts before : List.copyOf(counts.values())) {
+            RedisAddress node = before.info().address();
+            if (before.isKnown() && node.equals(info.address())) {
+                findLosses(redis, before);
+            } else if (before.isKnown()) {
+                try (RedisConnection other = connect(connector, node)) {
+                    findLosses(other, before);
+                }
+            }
+            counts.remove(node);
+        }
+    }
+
+    private void findLosses(RedisConnection server, WriteCounts before) throws IOException {
+        WriteCounts now = WriteCounts.of(server, before.info().address());
+        if (now.hasWritesSince(before)) {
+            losses.add(
+                    new Loss(
+                            Loss.Kind.WRITES,
+                            now.describeSince(before, "during the import", RedisClients.of(server))
+                                    + " Varve may lack these writes. Stop the writers and repeat the import, or use --follow."));
+        }
+        Loss databases = allDatabases ? null : Omissions.ofOtherDatabases(now.info());
+        if (databases != null) {
+            losses.add(databases);
         }
     }
 
@@ -414,7 +456,7 @@ public final class RedisSource implements Source {
         items.add(
                 refusal != null
                         ? Item.unreadable(next++, 1, refusal)
-                        : Item.of(next++, key(key), bytes, ttl, 1 + steps));
+                        : dated(Item.of(next++, key(key), bytes, ttl, 1 + steps)));
         steps = 0;
     }
 
@@ -423,11 +465,18 @@ public final class RedisSource implements Source {
         if (refusal == null) {
             CollectionPart renamed =
                     new CollectionPart(key(part.key()), part.type(), part.part(), part.items(), part.ttl());
-            items.add(Item.of(next++, renamed, (part.part() == 0 ? 1 : 0) + steps));
+            items.add(dated(Item.of(next++, renamed, (part.part() == 0 ? 1 : 0) + steps)));
             steps = 0;
         } else if (part.part() == 0) {
             items.add(Item.unreadable(next++, 1, refusal));
         }
+    }
+
+    /** The time that a key has left counts from now, however long its write takes. */
+    private static Item dated(Item item) {
+        return item.ttl() == null
+                ? item
+                : item.readAt(Environment.system().wallClock().instant());
     }
 
     /** Returns why a key of the database that is being read cannot be imported, or null. */
@@ -503,8 +552,18 @@ public final class RedisSource implements Source {
                 return RedisFunctions.list(redis);
             } catch (IOException e) {
                 reconnect(e);
+            } catch (TransferException refused) {
+                if ("0".equals(info.fields().get("number_of_libraries"))) {
+                    return Map.of();
+                }
+                throw refused;
             }
         }
+    }
+
+    @Override
+    public List<Loss> losses() {
+        return List.copyOf(losses);
     }
 
     /** Returns the keys that were left out so far. */

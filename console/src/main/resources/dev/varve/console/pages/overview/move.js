@@ -5,6 +5,9 @@ import { may } from '../../lib/session.js';
 
 const STATE = '@redis-db/move/';
 
+/** Ends the key that a move leaves behind. */
+const FINISHED = '/finished';
+
 /** @type {Finding} */
 const UNFINISHED = {
   id: 'unfinished-move',
@@ -18,8 +21,9 @@ const UNFINISHED = {
 /** Finds nothing if the user may not read the state, or the server cannot. @param {View} view */
 export async function unfinishedMove(view) {
   try {
-    const query = { prefix: STATE, limit: 1, consistency: 'stale' };
-    return may('read', STATE) && (await view.get('v1/keys', query)).entries.length > 0 ? [UNFINISHED] : [];
+    if (!may('read', STATE)) return [];
+    const { entries } = await view.get('v1/keys', { prefix: STATE, limit: 1000, consistency: 'stale' });
+    return entries.some((entry) => !entry.key?.endsWith(FINISHED)) ? [UNFINISHED] : [];
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     return []; // The findings of the server name the cause.

@@ -1,0 +1,280 @@
+package dev.varve.cli.transfer;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.cli.ExitCode;
+import dev.varve.cli.Shell;
+import dev.varve.transfer.redis.RedisAddress;
+import dev.varve.transfer.redis.RedisConnection;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** The refusals that keep a move from ending wrongly, and their remedies. */
+@Tag("proof")
+@Timeout(600)
+class MoveEndTest extends FollowFixture {
+
+    /** The first request of the last step. */
+    private static final String LAST_STEP = "finishing";
+
+    private int httpPort() {
+        return server.httpAddress().getPort();
+    }
+
+    /** Leaves a move unfinished at a position from which it cannot go on. */
+    private void breakOff(RedisAddress redis, String... options) throws Exception {
+        Import moving = new Import(as("", redis), options).following();
+        send(redis, "SWAPDB 0 1", "SWAPDB 0 1");
+        moving.ends(ExitCode.FAILED);
+    }
+
+    @Test
+    void aForgottenWriterIsNamedAndTheSameCommandGetsItsWrites() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        try (Writer writer = new Writer(redis)) {
+            Import moving = new Import(as("", redis)).following();
+            moving.stop();
+            assertThat(moving.ends(ExitCode.FAILED))
+                    .contains("has taken writes after the order to switch (incr)", "name=billing", "is not finished")
+                    .contains("Stop the writers, and repeat the command", "--leave-out writes")
+                    .doesNotContain("The move is finished");
+            writer.pause();
+            assertThat(new Import(as("", redis)).following().finish())
+                    .contains("wrote earlier are still connected", "name=billing", "The move is finished")
+                    .doesNotContain("Copied");
+        }
+        assertThat(call(varve(), "GET orders")).isEqualTo(call(redis, "GET orders"));
+    }
+
+    @Test
+    void writesMayBeLeftOut() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        try (Tripwire wire = new Tripwire(httpPort(), LAST_STEP, () -> send(redis, "INCR late"))) {
+            assertThat(new Import(as("", redis), "--leave-out", "writes", "--url", wire.url())
+                            .following()
+                            .finish())
+                    .contains("has taken writes", "Varve may lack these writes.", "The move is finished");
+        }
+    }
+
+    @Test
+    void expiryMessagesSnapshotsAndReadsAreNoWrites() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY, "repl-ping-replica-period 1", "enable-debug-command yes");
+        send(redis, "DEBUG SET-ACTIVE-EXPIRE 0", "SET session 1 PX 1", "SET n 1");
+        try (Tripwire wire = new Tripwire(
+                httpPort(), LAST_STEP, () -> send(redis, "GET session", "PUBLISH news 1", "GET n", "SAVE"))) {
+            new Import(as("", redis), "--url", wire.url()).following().finish();
+        }
+    }
+
+    /** The snapshot resets the count of changes. */
+    @Test
+    void aWriteDuringTheLastStepFailsEachRepetitionUntilTheUserDecides() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY, "user copier on >s3cret +psync +replconf +info +ping");
+        String source = as("copier", redis);
+        send(redis, "SET n 1", "SAVE");
+        String[] again = {"--restart", "--mirror", "--yes", "--replace-live-data"};
+        for (String[] options : List.of(new String[0], again)) {
+            try (Tripwire wire = new Tripwire(httpPort(), LAST_STEP, () -> send(redis, "INCR n", "SAVE"))) {
+                shell.environment.put("VARVE_URL", wire.url());
+                Import moving = new Import(source, options).following();
+                moving.stop();
+                assertThat(moving.ends(ExitCode.FAILED))
+                        .contains("has taken writes", "+client|list", String.join(" ", again), "add --finish")
+                        .doesNotContain("The move is finished");
+            }
+        }
+        shell.environment.remove("VARVE_URL");
+        assertThat(call(varve(), "GET n")).isEqualTo("2");
+        assertThat(new Import(source).ends(ExitCode.FAILED)).contains("since the last step began");
+        assertThat(new Import(source, "--finish").ends(ExitCode.OK)).contains("lacks any later write");
+    }
+
+    @Test
+    void aSourceThatHasLostItsKeysDeletesNoCopy() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY, "enable-debug-command yes");
+        send(redis, "MSET a 1 b 2 c 3");
+        Import moving = new Import(as("", redis)).following();
+        send(redis, "MULTI", "CLIENT KILL TYPE replica", "FLUSHALL", "DEBUG CHANGE-REPL-ID", "EXEC");
+        assertThat(moving.ends(ExitCode.FAILED)).contains("has no keys", "replace 3 keys", "--allow-empty-source");
+        send(redis, "SET new 1");
+        assertThat(new Import(as("", redis), "--restart", "--mirror", "--yes").ends(ExitCode.FAILED))
+                .contains("has only 1 key");
+        assertThat(stored()).containsKeys("a", "b", "c");
+
+        new Import(as("", redis), "--allow-empty-source").following().finish();
+        assertThat(stored()).containsOnlyKeys("new");
+    }
+
+    @Test
+    void aMasterOfAClusterThatHasLostItsKeysDeletesNoCopy() throws Exception {
+        List<RedisAddress> masters = startCluster();
+        for (RedisAddress master : masters) {
+            send(master, "CONFIG SET " + NO_DELAY);
+        }
+        send(masters.getFirst(), "MSET {b}1 x {b}2 x {b}3 x");
+        send(masters.getLast(), "SET {a}1 x");
+        String source = as("", masters.getFirst());
+        Import moving = new Import(source).following();
+        send(masters.getFirst(), "SETRANGE {b}huge 9000000 x", "DEL {b}huge");
+        moving.ends(ExitCode.FAILED);
+        send(masters.getLast(), "FLUSHALL");
+        assertThat(new Import(source, "--restart").ends(ExitCode.FAILED)).contains("has no keys", "replace 1 key ");
+        assertThat(stored()).containsKey("{a}1");
+    }
+
+    @Test
+    void anEmptySourceMirrorsOnlyWithItsOwnConfirmation() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        send(varve(), "SET a 1");
+        assertThat(new Import(as("", redis), "--mirror", "--yes").ends(ExitCode.FAILED))
+                .contains("--allow-empty-source");
+        run(ExitCode.FAILED, "import", as("", redis), "--mirror", "--yes");
+        assertThat(shell.err()).contains("the source has no keys", "--allow-empty-source");
+        assertThat(stored()).containsOnlyKeys("a");
+        run(ExitCode.OK, "import", as("", redis), "--mirror", "--yes", "--allow-empty-source");
+        assertThat(stored()).isEmpty();
+    }
+
+    @Test
+    void noImportReplacesTheLiveDataOfAFinishedMove() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        String source = as("", redis);
+        send(redis, "SET n 1", "SAVE");
+        String dump = directory.resolve("redis-" + redis.port() + "/dump.rdb").toString();
+        new Import(source, "--mirror", "--yes").following().finish();
+        send(varve(), "INCR n");
+
+        assertThat(new Import(source, "--mirror", "--yes").ends(ExitCode.FAILED))
+                .contains("has finished here", "add --replace-live-data");
+        assertThat(new Import(source, "--all-databases").ends(ExitCode.FAILED))
+                .contains("add --mirror --yes --replace-live-data");
+        for (String each : List.of(source, dump)) {
+            run(ExitCode.FAILED, "import", each);
+            assertThat(shell.err()).contains("add --replace-live-data");
+        }
+        assertThat(call(varve(), "GET n")).isEqualTo("2");
+        run(ExitCode.OK, "import", source, "--prefix", "unused/");
+        run(ExitCode.OK, "export", directory.resolve("files") + "/");
+
+        new Import(source, "--mirror", "--yes", "--replace-live-data")
+                .following()
+                .finish();
+        assertThat(stored()).containsOnlyKeys("n");
+        assertThat(call(varve(), "GET n")).isEqualTo("1");
+    }
+
+    @Test
+    void anUnfinishedMoveIsNotExported() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        send(redis, "SET lease 1 EX 9000");
+        breakOff(redis, "--prefix", "app:");
+        Path file = directory.resolve("out.ndjson");
+        for (String target : List.of(file.toString(), as("", redis) + "/5")) {
+            run(ExitCode.FAILED, "export", target);
+            assertThat(shell.err()).contains("is not finished", "--finish --prefix 'app:'");
+        }
+        assertThat(file).doesNotExist();
+        run(ExitCode.OK, "export", "-", "--prefix", "other:");
+        run(ExitCode.FAILED, "export", "-", "--stale");
+        assertThat(shell.out()).contains("app:lease");
+
+        run(ExitCode.OK, "user", "add", "root", "--admin");
+        String admin = shell.out().strip();
+        shell.environment.put("VARVE_SECRET", admin);
+        run(ExitCode.OK, "user", "add", "app", "--read", "app:");
+        String app = shell.out().strip();
+        shell.environment.put("VARVE_SECRET", app);
+        run(ExitCode.FAILED, "export", file.toString(), "--prefix", "app:");
+        assertThat(shell.err()).contains("'app:lease' is 1,672 years late", "--finish");
+
+        shell.environment.put("VARVE_SECRET", admin);
+        run(ExitCode.OK, "import", as("", redis), "--finish", "--prefix", "app:");
+        shell.environment.put("VARVE_SECRET", app);
+        run(ExitCode.OK, "export", file.toString(), "--prefix", "app:");
+        assertThat(Files.readString(file)).containsPattern("\"ttl\":\"[0-9]{7}ms\"");
+    }
+
+    @Test
+    void anIncompleteCopyStaysAFailureWhenItsLastStepIsRepeated() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        send(redis, "SETRANGE huge 9000000 x");
+        new Import(as("", redis)).ends(ExitCode.FAILED);
+        String key = stored().keySet().iterator().next();
+        run(ExitCode.OK, "put", key, "1 " + redis + " finishing -1 0 true 0");
+
+        assertThat(new Import(as("", redis)).ends(ExitCode.FAILED)).contains("The copy is incomplete, and --finish");
+        assertThat(new Import(as("", redis), "--finish").ends(ExitCode.FAILED)).contains("keys are missing");
+        send(redis, "DEL huge");
+        new Import(as("", redis), "--restart", "--mirror", "--yes", "--replace-live-data")
+                .following()
+                .finish();
+    }
+
+    /** A deadline that is late by the pause would be further from that of Redis than the tolerance. */
+    @Test
+    void aPauseOfVarvePostponesNoDeadline() throws Exception {
+        RedisAddress redis = startRedis();
+        send(redis, "SET string held EX 9000", "RPUSH list" + " element".repeat(30_000) + " held");
+        send(redis, "EXPIRE list 9000", "XADD stream 1-1 a held", "EXPIRE stream 9000");
+        List<CompletableFuture<Integer>> imports = List.of("string", "list", "stream").stream()
+                .map(key ->
+                        CompletableFuture.supplyAsync(() -> importThroughPause(redis, key), Thread::startVirtualThread))
+                .toList();
+        assertThat(imports).allMatch(each -> each.join() == ExitCode.OK);
+        run(ExitCode.OK, "import", as("", redis), "--verify", "--tolerance", "6s");
+    }
+
+    private int importThroughPause(RedisAddress redis, String key) {
+        try (Tripwire wire = new Tripwire(httpPort(), "held", () -> Thread.sleep(Duration.ofSeconds(7)))) {
+            int exitCode =
+                    new Shell().run("import", as("", redis), "--match", key, "--url", wire.url(), "--timeout", "1m");
+            wire.awaitAction();
+            return exitCode;
+        } catch (Exception e) {
+            throw new AssertionError(e);
+        }
+    }
+
+    /** A program that counts orders until it is paused. */
+    private static final class Writer implements AutoCloseable {
+        private final RedisConnection connection;
+        private final CompletableFuture<Void> paused = new CompletableFuture<>();
+        private volatile boolean isWriting = true;
+
+        Writer(RedisAddress redis) throws Exception {
+            connection = connect(redis);
+            connection.call("CLIENT", "SETNAME", "billing");
+            Thread.ofPlatform().daemon().start(this::write);
+        }
+
+        private void write() {
+            try {
+                while (isWriting) {
+                    connection.call("INCR", "orders");
+                    Thread.sleep(20);
+                }
+                paused.complete(null);
+            } catch (Exception e) {
+                paused.completeExceptionally(e);
+            }
+        }
+
+        void pause() {
+            isWriting = false;
+            paused.join();
+        }
+
+        @Override
+        public void close() {
+            isWriting = false;
+            connection.close();
+        }
+    }
+}

@@ -1,0 +1,139 @@
+package dev.varve.transfer.follow;
+
+import dev.varve.transfer.Outage;
+import dev.varve.transfer.TransferException;
+import dev.varve.transfer.Wording;
+import dev.varve.transfer.importer.Loss;
+import dev.varve.transfer.redis.Omissions;
+import dev.varve.transfer.redis.RedisAddress;
+import dev.varve.transfer.redis.RedisClients;
+import dev.varve.transfer.redis.RedisConnection;
+import dev.varve.transfer.redis.RedisInfo;
+import dev.varve.transfer.redis.RedisSource;
+import dev.varve.transfer.redis.WriteCounts;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds what the source has and the move lacks: other databases, and writes after the order to switch. The watch must
+ * {@link #begin} before the followers ask for their last offsets. Each write is then either applied or noticed. For one
+ * thread.
+ */
+final class SourceWatch {
+
+    /** The source must take no write for so long before the last step, which cannot be undone. */
+    private static final Duration REST = Duration.ofSeconds(2);
+
+    private interface Question<T> {
+        T ask(RedisConnection redis, RedisAddress master) throws IOException;
+    }
+
+    private final Move move;
+    private final Masters masters;
+    private final Outage outage;
+    private final Map<Slots, WriteCounts> counts = new HashMap<>();
+    private long beganAt;
+
+    SourceWatch(Move move, Masters masters) {
+        this.move = move;
+        this.masters = masters;
+        this.outage = move.newOutage();
+    }
+
+    /** Refuses to leave out databases that the user may have overlooked. */
+    void requireAllDatabases() {
+        if (move.scope().mapping().allDatabases() || move.leavesOut(Loss.Kind.DATABASES)) {
+            return;
+        }
+        for (Slots slots : masters.slots()) {
+            Loss loss = Omissions.ofOtherDatabases(ask(slots, RedisInfo::of));
+            if (loss != null) {
+                throw new TransferException(loss.refusal());
+            }
+        }
+    }
+
+    /** Returns how many keys a master has for the move. For any thread. */
+    long keys(Slots slots) {
+        RedisInfo info = ask(slots, RedisInfo::of);
+        return move.scope().databases().stream().mapToLong(info::keys).sum();
+    }
+
+    /** From now on, writes are noticed. */
+    void begin() {
+        masters.slots().forEach(slots -> counts.put(slots, ask(slots, WriteCounts::of)));
+        beganAt = move.ticker().nanos();
+    }
+
+    /** Returns a positive number that stays the same while the source takes no write. */
+    long fingerprint() {
+        String all =
+                counts.values().stream().map(WriteCounts::fingerprint).sorted().collect(Collectors.joining());
+        return Long.parseUnsignedLong(Wording.digest(all), 16) >>> 2 | 1;
+    }
+
+    /** Waits until the watch has lasted long enough to notice a program that still runs. */
+    void awaitRest() {
+        try {
+            Thread.sleep(REST.minusNanos(move.ticker().nanos() - beganAt));
+        } catch (InterruptedException e) {
+            // An interrupt repeats the order to stop.
+        }
+    }
+
+    /** Describes the writes since the beginning of the watch; null if there were none. */
+    @Nullable
+    String writes() {
+        List<String> found = new ArrayList<>();
+        for (Slots slots : masters.slots()) {
+            WriteCounts before = Objects.requireNonNull(counts.get(slots));
+            WriteCounts now = ask(slots, WriteCounts::of);
+            if (now.hasWritesSince(before)) {
+                found.add(now.describeSince(before, "after the order to switch", clients(slots)));
+            }
+        }
+        return found.isEmpty() ? null : String.join(" ", found);
+    }
+
+    /** Names the programs that were quiet during the watch, but may write again. */
+    void warnOfIdleWriters() {
+        for (Slots slots : masters.slots()) {
+            String writers = clients(slots).writers();
+            if (!writers.isEmpty()) {
+                move.display()
+                        .say("Clients that wrote earlier are still connected to " + masters.name(slots) + ": " + writers
+                                + ". Varve will not get their next writes.");
+            }
+        }
+    }
+
+    private RedisClients clients(Slots slots) {
+        return ask(slots, (redis, _) -> RedisClients.of(redis));
+    }
+
+    private <T> T ask(Slots slots, Question<T> question) {
+        while (true) {
+            try {
+                RedisAddress master = masters.find(slots);
+                try (RedisConnection redis = masters.connect(master)) {
+                    T answer = question.ask(redis, master);
+                    outage.answered();
+                    return answer;
+                }
+            } catch (IOException e) {
+                String trouble =
+                        "Cannot ask " + masters.name(slots) + " for its last writes: " + RedisSource.describe(e) + ".";
+                if (!outage.pause(trouble)) {
+                    throw new TransferException(trouble, e);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,37 @@
+package dev.varve.transfer.importer;
+
+import java.util.Locale;
+
+/**
+ * Something that the source has and the target does not get. The import fails unless the user has allowed its kind.
+ *
+ * @param message names what is missing, in whole sentences
+ */
+public record Loss(Kind kind, String message) {
+
+    /** The values of {@code --leave-out}. */
+    public enum Kind {
+        /** The columns of a CSV file besides key, value and time to live. */
+        COLUMNS,
+        /** The other databases of a Redis whose address names none. */
+        DATABASES,
+        /** The libraries of Redis functions. */
+        FUNCTIONS,
+        /** The leases of etcd. */
+        LEASES,
+        /** Symbolic links and special files. */
+        LINKS,
+        /** The writes that Redis takes during an import, or at the end of a move. */
+        WRITES;
+
+        @Override
+        public String toString() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
+    /** Returns the message, and the option that allows the loss. */
+    public String refusal() {
+        return message + " To accept that, add --leave-out " + kind + ".";
+    }
+}
