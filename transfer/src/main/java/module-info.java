@@ -6,6 +6,7 @@ module dev.varve.transfer {
     requires transitive dev.varve.protocol;
     requires dev.varve.redis;
     requires dev.varve.storage;
+    requires com.github.luben.zstd_jni;
     requires org.apache.commons.compress;
     requires static com.google.errorprone.annotations;
     requires static transitive org.jspecify;

@@ -14,6 +14,7 @@ import dev.varve.transfer.csv.CsvSource;
 import dev.varve.transfer.dump.AofFiles;
 import dev.varve.transfer.dump.DumpFile;
 import dev.varve.transfer.dump.RdbSource;
+import dev.varve.transfer.dump.RedisFiles;
 import dev.varve.transfer.files.DirectorySource;
 import dev.varve.transfer.files.ZipSource;
 import dev.varve.transfer.follow.Scope;
@@ -26,13 +27,19 @@ import dev.varve.transfer.redis.RedisSource;
 import dev.varve.transfer.text.SourceText;
 import dev.varve.transfer.text.Unpacked;
 import java.io.BufferedInputStream;
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -41,22 +48,41 @@ import picocli.CommandLine.Parameters;
 /** What is to be imported, and how it is read. */
 final class SourceOptions {
 
+    /** An address of Redis without its scheme. */
+    private static final Pattern HOST_AND_PORT =
+            Pattern.compile("(?![a-zA-Z+]+://)([^/]*@)?([\\w.-]+|\\[[0-9a-fA-F:.]+]):[0-9]{2,5}(/[0-9]*)?");
+
+    private static final Pattern SCHEME = Pattern.compile("[a-zA-Z][a-zA-Z0-9+.-]*://");
+
     @Parameters(
+            index = "0",
             paramLabel = "SOURCE",
             description = {
-                "A directory, a zip file, a JSON, NDJSON or CSV file (also compressed with gzip), or - for standard"
-                        + " input.",
-                "Or the files of Redis: dump.rdb, or an AOF file or directory. All their databases are imported.",
+                "A directory, a zip file, a JSON, NDJSON or CSV file (also compressed with gzip, zstd, lz4 or bzip2),"
+                        + " or - for standard input.",
+                "Or the files of Redis: dump.rdb, an AOF file, or a directory, zip or tar file with them. All their"
+                        + " databases are imported.",
                 "Or a Redis database: redis://[[USER:]PASSWORD@]HOST[:PORT][/DB], or rediss:// for TLS. The variable"
                         + " REDISCLI_AUTH hides the password from other users of this machine."
             })
+    void source(String text) {
+        source = withScheme(text);
+    }
+
     private String source = "";
+
+    @Parameters(
+            index = "1..*",
+            paramLabel = "SHARD",
+            description = "Further RDB files of the same cluster. Together with SOURCE, they are one source.")
+    private List<String> shards = new ArrayList<>();
 
     @Option(
             names = "--format",
             paramLabel = "FORMAT",
-            description = "ndjson, csv, dir or zip. Default: CSV for a file named .csv or .tsv, else by its content.")
-    private @Nullable TransferFormat format;
+            description = "ndjson, csv, dir, zip, rdb or aof. Default: CSV for a file named .csv or .tsv, else by its"
+                    + " content.")
+    private @Nullable SourceFormat format;
 
     @Option(
             names = "--prefix",
@@ -79,16 +105,29 @@ final class SourceOptions {
 
     // Found on first use. The stream is that of standard input or a pipe.
     private DumpFile.@Nullable Kind kind;
+    private @Nullable RedisFiles files;
     private @Nullable BufferedInputStream stream;
 
     /** The source as messages name it, without a password. */
     String name() {
-        return isRedis() ? RedisAddress.parse(source, null).toString() : source;
+        return isRedis() ? RedisAddress.parse(source, null).toString() : String.join(" ", names());
     }
 
     /** Whether the source is a Redis database, which may change at any time. */
     boolean isRedis() {
+        if (!shards.isEmpty() && names().stream().anyMatch(name -> RedisAddress.isIn(name) || name.equals("-"))) {
+            throw new Usage("Several sources must be files of Redis. For a running cluster, name one of its nodes.");
+        }
         return RedisAddress.isIn(source);
+    }
+
+    private List<String> names() {
+        return Stream.concat(Stream.of(source), shards.stream().map(SourceOptions::withScheme))
+                .toList();
+    }
+
+    private static String withScheme(String name) {
+        return HOST_AND_PORT.matcher(name).matches() && !new File(name).exists() ? "redis://" + name : name;
     }
 
     /**
@@ -112,22 +151,19 @@ final class SourceOptions {
                     "--match, --all-databases, --redis-tls-cert and --redis-tls-key are for Redis, not for files.");
         }
         Path path = Path.of(source);
-        if (!source.equals("-") && !Files.exists(path)) {
-            throw new Failure("The file or directory " + source + " does not exist.");
-        }
         boolean isDirectory = !source.equals("-") && Files.isDirectory(path);
-        TransferFormat chosen = format != null ? format : isStream() ? TransferFormat.NDJSON : ofContent(path);
-        if (csv.isGiven() && chosen != TransferFormat.CSV) {
-            if (format != null || isDirectory || chosen == TransferFormat.ZIP) {
+        SourceFormat chosen = format != null ? format : isStream() ? SourceFormat.NDJSON : ofContent(path);
+        if (csv.isGiven() && chosen != SourceFormat.CSV) {
+            if (format != null || isDirectory || chosen == SourceFormat.ZIP) {
                 throw new Usage("--columns, --header and --delimiter are for CSV.");
             }
-            chosen = TransferFormat.CSV;
+            chosen = SourceFormat.CSV;
         }
-        boolean isText = chosen == TransferFormat.NDJSON || chosen == TransferFormat.CSV;
+        boolean isText = chosen == SourceFormat.NDJSON || chosen == SourceFormat.CSV;
         if (isStream() && !isText) {
             throw new Usage("Standard input and pipes support only --format ndjson and csv.");
         }
-        if (isDirectory != (chosen == TransferFormat.DIR)) {
+        if (isDirectory != (chosen == SourceFormat.DIR)) {
             throw new Usage(source + " is " + (isDirectory ? "a" : "not a") + " directory, so --format "
                     + chosen.name().toLowerCase(Locale.ROOT) + " cannot read it.");
         }
@@ -135,6 +171,7 @@ final class SourceOptions {
             case NDJSON, CSV -> entries(text(console), chosen, prefixBytes);
             case DIR -> new DirectorySource(path, prefixBytes);
             case ZIP -> zip(path, prefixBytes, keepGoing);
+            case RDB, AOF -> throw new IllegalStateException("the files of Redis are opened above");
         };
     }
 
@@ -155,14 +192,40 @@ final class SourceOptions {
     /** Returns whether the source is a snapshot or a log of Redis. */
     DumpFile.Kind kind(Console console) throws IOException {
         if (kind == null) {
-            Path path = isRedis() ? null : Path.of(source);
-            if (path == null || format != null || csv.isGiven() || !(source.equals("-") || Files.exists(path))) {
-                kind = DumpFile.Kind.OTHER;
-            } else {
-                kind = isStream() ? DumpFile.kind(streamName(), stream(console)) : DumpFile.kind(path);
-            }
+            kind = isRedis() ? DumpFile.Kind.OTHER : kindOfFiles(console);
         }
         return kind;
+    }
+
+    private DumpFile.Kind kindOfFiles(Console console) throws IOException {
+        names().forEach(SourceOptions::requireFile);
+        List<Path> paths = names().stream().map(Path::of).toList();
+        DumpFile.Kind chosen = format != null ? format.kind : csv.isGiven() ? DumpFile.Kind.OTHER : null;
+        if (csv.isGiven() && chosen != DumpFile.Kind.OTHER) {
+            throw new Usage("--columns, --header and --delimiter are for CSV.");
+        } else if (!shards.isEmpty()
+                && (chosen == DumpFile.Kind.OTHER || paths.stream().anyMatch(SourceOptions::isPipe))) {
+            throw new Usage("Several sources must be files of Redis, and no pipes. Import others one at a time.");
+        } else if (chosen != null && (chosen == DumpFile.Kind.OTHER || isStream())) {
+            return chosen;
+        } else if (isStream()) {
+            return DumpFile.kind(streamName(), stream(console));
+        }
+        long tarBytes = RedisFiles.tarBytes(paths);
+        try (Progress progress = tarBytes == 0 ? null : Progress.start(console, "list", tarBytes, " MiB", 1 << 20)) {
+            files = RedisFiles.find(paths, chosen, progress == null ? _ -> {} : progress::step);
+        }
+        return files.kind();
+    }
+
+    private static void requireFile(String name) {
+        Matcher scheme = SCHEME.matcher(name);
+        if (scheme.lookingAt()) { // The rest may have a password.
+            throw new Usage("Import cannot read an address that begins with " + scheme.group() + ". For Redis or"
+                    + " Valkey, use redis://HOST:PORT. Download a file first.");
+        } else if (!name.equals("-") && !Files.exists(Path.of(name))) {
+            throw new Failure("The file or directory " + name + " does not exist.");
+        }
     }
 
     private String streamName() {
@@ -181,9 +244,16 @@ final class SourceOptions {
             InputStream content = Unpacked.open(streamName(), stream(console));
             return RdbSource.ofStream(streamName(), content, prefixBytes, redis.match());
         }
-        Path path = Path.of(source);
-        try (Progress progress = Progress.start(console, "check", Files.size(path), " MiB", 1 << 20)) {
-            return RdbSource.ofFile(path, prefixBytes, redis.match(), progress::step);
+        RedisFiles found = Objects.requireNonNull(files);
+        try (Progress progress = Progress.start(console, "check", found.snapshotBytes(), " MiB", 1 << 20)) {
+            return RdbSource.ofFiles(found, prefixBytes, redis.match(), progress::step);
+        }
+    }
+
+    /** Call it before the keys that the source lacks are deleted. With {@code --format rdb}, files count as named. */
+    void requireAllShards(Source items) {
+        if (format == null && items instanceof RdbSource snapshots) {
+            snapshots.requireAllShards();
         }
     }
 
@@ -210,12 +280,12 @@ final class SourceOptions {
     }
 
     /** The files of a source whose {@link #kind} is AOF. */
-    AofFiles log() throws IOException {
+    AofFiles log() {
         if (isStream()) {
             throw new Usage("The input has commands of Redis, as an AOF does. Import reads them twice, so save them in"
                     + " a file.");
         }
-        return AofFiles.of(Path.of(source));
+        return Objects.requireNonNull(files).log();
     }
 
     private void requireNoFormat() {
@@ -242,9 +312,9 @@ final class SourceOptions {
         return ServerCheck.run(address, redis.connector(address, connection), redis.allDatabases(address));
     }
 
-    private TransferFormat ofContent(Path path) throws IOException {
-        TransferFormat found = TransferFormat.ofContent(path);
-        if (found == TransferFormat.ZIP && TransferFormat.isNamedTable(source)) {
+    private SourceFormat ofContent(Path path) throws IOException {
+        SourceFormat found = SourceFormat.ofContent(path);
+        if (found == SourceFormat.ZIP && SourceFormat.isNamedTable(source)) {
             throw new Failure(source + " is a spreadsheet. Save it as CSV, and import that file.");
         }
         return found;
@@ -260,9 +330,9 @@ final class SourceOptions {
         }
     }
 
-    private Source entries(SourceText text, TransferFormat chosen, byte[] prefixBytes) throws IOException {
+    private Source entries(SourceText text, SourceFormat chosen, byte[] prefixBytes) throws IOException {
         try {
-            return chosen == TransferFormat.CSV
+            return chosen == SourceFormat.CSV
                     ? new CsvSource(text, prefixBytes, csv.hints())
                     : new JsonSource(text, prefixBytes, emptyValues);
         } catch (IOException | RuntimeException e) {
@@ -284,8 +354,11 @@ final class SourceOptions {
      * same again.
      */
     boolean isStream() {
-        Path path = Path.of(source);
-        return source.equals("-") || !(Files.isRegularFile(path) || Files.isDirectory(path));
+        return source.equals("-") || isPipe(Path.of(source));
+    }
+
+    private static boolean isPipe(Path path) {
+        return !(Files.isRegularFile(path) || Files.isDirectory(path));
     }
 
     /** The state of the source, and under which keys it is stored. */

@@ -342,16 +342,6 @@ class TransferTest {
     }
 
     @Test
-    void theDirectoryOfARedisGetsAHint() throws IOException {
-        Path snapshot = Files.createDirectory(directory.resolve("redis")).resolve("dump.rdb");
-        Files.writeString(snapshot, "REDIS");
-
-        assertThat(varve("import", directory.resolve("redis").toString())).isEqualTo(ExitCode.OK);
-
-        assertThat(shell.err()).contains("For the keys of Redis, import " + snapshot);
-    }
-
-    @Test
     void aKeyThatWouldBeTheDirectoryOfAnotherOneStaysAndTheOtherIsPassedOver() throws IOException {
         for (String key :
                 List.of("app", "app-1", "app-1/x", "app.d", "app/db", "app/db/x", "b/c", "b/c-d/e", "b/c/d")) {

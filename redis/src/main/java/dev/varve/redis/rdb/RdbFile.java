@@ -73,6 +73,9 @@ public final class RdbFile {
         /** An array, or a key with the type of a module. Its value was skipped. */
         default void ofOtherType(Key key, String type) {}
 
+        /** The hint at the size of a hash slot, which nodes of a cluster write since Redis 7.4 and Valkey 8. */
+        default void slotOfCluster() {}
+
         /** The code of a library of functions. */
         default void library(byte[] code) {}
 
@@ -149,13 +152,15 @@ public final class RdbFile {
                 }
                 case DEADLINE_MILLIS -> deadlineMillis = Math.max(0, in.littleEndian(Long.BYTES));
                 case DEADLINE_SECONDS -> deadlineMillis = 1000 * Math.max(0, in.littleEndian(Integer.BYTES));
-                case PROPERTY ->
-                    visitor.property(new String(in.string(), ISO_8859_1), new String(in.string(), ISO_8859_1));
+                case PROPERTY -> property(visitor);
                 case LIBRARY -> visitor.library(in.string());
                 case FREQUENCY -> in.unsignedByte();
                 case IDLE_TIME, RANK_IN_MEMORY -> skipNumbers(1);
                 case DATABASE_SIZES -> skipNumbers(2);
-                case SLOT_SIZES -> skipNumbers(3);
+                case SLOT_SIZES -> {
+                    skipNumbers(3);
+                    visitor.slotOfCluster();
+                }
                 case MODULE_DATA -> skipModule();
                 case KEY_METADATA -> skipMetadata();
                 default -> {
@@ -163,6 +168,14 @@ public final class RdbFile {
                     deadlineMillis = NEVER;
                 }
             }
+        }
+    }
+
+    private void property(Visitor visitor) {
+        String name = new String(in.string(), ISO_8859_1);
+        visitor.property(name, new String(in.string(), ISO_8859_1));
+        if (name.equals("slot-info")) {
+            visitor.slotOfCluster();
         }
     }
 

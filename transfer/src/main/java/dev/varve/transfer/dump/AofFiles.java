@@ -1,24 +1,24 @@
 package dev.varve.transfer.dump;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.redis.rdb.RdbFile;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
+import dev.varve.transfer.files.StoredFile;
 import dev.varve.transfer.text.CountedInput;
 import dev.varve.transfer.text.TextInput;
+import dev.varve.transfer.text.Unpacked;
 import java.io.EOFException;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The files of an append-only log, in their order. Before Redis 7 that is one file. Since then a manifest lists a base
@@ -30,7 +30,9 @@ public final class AofFiles {
 
     /** The type is that of the base, of an increment, or of a file that is history. */
     private static final Pattern LINE =
-            Pattern.compile("file (?:\"([^\"/]+)\"|([^\\s/]+)) seq [0-9]+ type ([bih])(?: .*)?");
+            Pattern.compile("file (?:\"([^/]+)\"|([^\\s/]+)) seq [0-9]+ type ([bih])(?: .*)?");
+
+    private static final Pattern ESCAPE = Pattern.compile("\\\\(?:x([0-9a-f]{2})|(.))");
 
     /**
      * A file that was checked.
@@ -38,41 +40,31 @@ public final class AofFiles {
      * @param snapshotBytes the length of the snapshot at its beginning; 0 without one
      * @param sizeBytes the length of its content. What Redis appends later is not read
      */
-    public record Part(Path file, long snapshotBytes, long sizeBytes) {}
+    public record Part(StoredFile file, long snapshotBytes, long sizeBytes) {}
 
-    private final List<Path> files;
+    private final List<StoredFile> files;
 
-    private AofFiles(List<Path> files) {
+    /** Whether the only file is the base of a longer log, unless it has commands. */
+    private final boolean needsCommands;
+
+    private AofFiles(List<StoredFile> files, boolean needsCommands) {
         this.files = files;
+        this.needsCommands = needsCommands;
     }
 
-    /** Returns the manifest that a path is, or the only one in a directory. Otherwise returns null. */
-    static @Nullable Path manifest(Path path) throws IOException {
-        if (!Files.isDirectory(path)) {
-            return isManifest(path) ? path : null;
-        }
-        try (Stream<Path> files = Files.list(path)) {
-            List<Path> manifests = files.filter(AofFiles::isManifest).limit(2).toList();
-            return manifests.size() == 1 ? manifests.getFirst() : null;
-        }
+    /** @param isWhole whether the user has said that this file is the whole log */
+    static AofFiles of(StoredFile file, boolean isWhole) {
+        return new AofFiles(List.of(file), !isWhole && Role.isMarkedAsBase(file.head()));
     }
 
-    private static boolean isManifest(Path file) {
-        String name = String.valueOf(file.getFileName());
-        return name.endsWith(".aof.manifest") && !name.startsWith("temp-") && !name.startsWith("._");
-    }
-
-    /** Finds the files for a directory, a manifest, or a single file. */
-    public static AofFiles of(Path path) throws IOException {
-        Path manifest = manifest(path);
-        if (manifest == null && path.toString().matches(".*\\.[0-9]+\\.incr\\.aof(\\.gz)?")) {
-            throw new TransferException(path + " has only the latest changes. Import the directory with its manifest.");
-        } else if (manifest == null) {
-            return new AofFiles(List.of(path));
-        }
-        List<Path> files = new ArrayList<>();
-        List<String> lines =
-                TextInput.read(manifest, MANIFEST_BYTES_MAX).lines().toList();
+    /**
+     * Reads a manifest.
+     *
+     * @param beside the files of its directory
+     */
+    static AofFiles listedBy(StoredFile manifest, List<StoredFile> beside) throws IOException {
+        List<StoredFile> files = new ArrayList<>();
+        List<String> lines = lines(manifest);
         for (int i = 0; i < lines.size(); i++) {
             String text = lines.get(i).strip();
             Matcher line = LINE.matcher(text);
@@ -83,39 +75,59 @@ public final class AofFiles {
                 throw new TransferException(manifest + ", line " + (i + 1) + ": this is not a line of a manifest,"
                         + " such as 'file appendonly.aof.1.base.rdb seq 1 type b'. Copy the directory again.");
             } else if (!line.group(3).equals("h")) {
-                Path file = listed(manifest, line.group(line.group(1) != null ? 1 : 2));
-                files.add(line.group(3).equals("b") ? 0 : files.size(), file);
+                String name = line.group(1) != null ? unquoted(line.group(1)) : line.group(2);
+                files.add(line.group(3).equals("b") ? 0 : files.size(), listed(manifest, name, beside));
             }
         }
         if (files.isEmpty()) {
             throw new TransferException(manifest + " lists no files. Copy the directory again.");
         }
-        return new AofFiles(files);
+        return new AofFiles(files, false);
     }
 
-    private static Path listed(Path manifest, String name) {
-        return Stream.of(name, name + ".gz")
-                .map(manifest::resolveSibling)
-                .filter(Files::isRegularFile)
-                .findFirst()
-                .orElseThrow(() -> new TransferException(manifest + " lists the file " + name + ", which is missing."
-                        + " Copy the whole directory again, while Redis does not rewrite it."));
+    private static List<String> lines(StoredFile manifest) throws IOException {
+        try (TextInput text = new TextInput(manifest.path(), DumpFile.open(manifest, _ -> {}))) {
+            return text.readAll(MANIFEST_BYTES_MAX).lines().toList();
+        }
+    }
+
+    /** Redis writes each byte beyond ASCII as {@code \xHH}. */
+    private static String unquoted(String name) {
+        String bytes = ESCAPE.matcher(new String(name.getBytes(UTF_8), ISO_8859_1))
+                .replaceAll(escape -> Matcher.quoteReplacement(
+                        escape.group(1) == null
+                                ? escape.group(2)
+                                : Character.toString(Integer.parseInt(escape.group(1), 16))));
+        return new String(bytes.getBytes(ISO_8859_1), UTF_8);
+    }
+
+    /** Prefers the file itself to a compressed copy. */
+    private static StoredFile listed(StoredFile manifest, String name, List<StoredFile> beside) {
+        return beside.stream()
+                .filter(file -> Unpacked.withoutSuffix(file.name()).equals(name))
+                .min(Comparator.comparing(StoredFile::name))
+                .orElseThrow(() -> new TransferException(manifest + " lists the file "
+                        + name.replaceAll("\\p{Cc}", "?") + ", which is missing. Copy the whole directory again,"
+                        + " while Redis does not rewrite it."));
+    }
+
+    /** @param format the value of {@code --format} that takes the file as it is */
+    static TransferException onlyBase(String name, String format) {
+        return new TransferException(name + " is only the base of a log. It lacks all writes since the last rewrite of"
+                + " that log. Import the directory with the manifest. To import the old state, add --format " + format
+                + ".");
     }
 
     /** The sum of the sizes of the files, as they are stored. */
-    public long storedBytes() throws IOException {
-        long bytes = 0;
-        for (Path file : files) {
-            bytes += Files.size(file);
-        }
-        return bytes;
+    public long storedBytes() {
+        return files.stream().mapToLong(StoredFile::sizeBytes).sum();
     }
 
-    /** Changes when a file does. */
-    public String fingerprint() throws IOException {
+    /** Changes when a file does. Unfinished imports of earlier versions have stored a digest of this text. */
+    public String fingerprint() {
         StringBuilder state = new StringBuilder();
-        for (Path file : files) {
-            state.append(file.getFileName() + " " + Files.size(file) + " " + Files.getLastModifiedTime(file) + "\n");
+        for (StoredFile file : files) {
+            state.append(file.name() + " " + file.sizeBytes() + " " + file.modified() + "\n");
         }
         return state.toString();
     }
@@ -129,13 +141,16 @@ public final class AofFiles {
      */
     public List<Part> check(LongConsumer read, Consumer<byte[][]> commands) throws IOException {
         List<Part> parts = new ArrayList<>();
-        for (Path file : files) {
+        for (StoredFile file : files) {
             try (CountedInput in = DumpFile.open(file, read)) {
                 if (parts.isEmpty() && (in.peek() == 'R' || in.peek() == 'V')) {
-                    DumpFile.readSnapshot(file.toString(), in, new RdbFile.Visitor() {});
+                    DumpFile.readSnapshot(file.path(), in, new RdbFile.Visitor() {});
                 }
                 long snapshotBytes = in.count();
                 checkCommands(file, in, commands);
+                if (needsCommands && in.count() == snapshotBytes) {
+                    throw onlyBase(file.path(), "rdb");
+                }
                 parts.add(new Part(file, snapshotBytes, in.count()));
             } catch (IOException e) {
                 throw new TransferException(file + ": " + Wording.failure(e), e);
@@ -144,7 +159,8 @@ public final class AofFiles {
         return parts;
     }
 
-    private static void checkCommands(Path file, CountedInput in, Consumer<byte[][]> commands) throws IOException {
+    private static void checkCommands(StoredFile file, CountedInput in, Consumer<byte[][]> commands)
+            throws IOException {
         long wholeBytes = in.count();
         boolean isInTransaction = false;
         try {

@@ -1,13 +1,14 @@
 package dev.varve.transfer.dump;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-
 import dev.varve.redis.rdb.RdbException;
 import dev.varve.redis.rdb.RdbFile;
 import dev.varve.redis.rdb.RdbVersions;
 import dev.varve.storage.StoreOptions;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
+import dev.varve.transfer.files.StoredFile;
+import dev.varve.transfer.files.TarFile;
+import dev.varve.transfer.files.ZipSource;
 import dev.varve.transfer.text.CountedInput;
 import dev.varve.transfer.text.Unpacked;
 import java.io.BufferedInputStream;
@@ -15,21 +16,14 @@ import java.io.EOFException;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.function.LongConsumer;
-import java.util.regex.Pattern;
 
-/** An RDB or AOF file, which gzip may have compressed. Recognizes such files, and words their flaws. */
+/** Opens an RDB or AOF file, which may be compressed, and words its flaws. */
 public final class DumpFile {
 
-    /** The head of a compressed file lies within so many bytes. */
-    private static final int PEEKED_BYTES_MAX = 1 << 20;
-
-    private static final int HEAD_BYTES = 16;
-
-    /** A command, or the timestamp that may precede it. */
-    private static final Pattern COMMANDS = Pattern.compile("\\*[0-9]+\r\n\\$|#TS:[0-9]");
+    /** The head of a compressed file lies within so many bytes. A block of lz4 can have 4 MiB. */
+    private static final int PEEKED_BYTES_MAX = 8 << 20;
 
     private static final String NEW_FILE =
             "Copy the file again, in binary mode, or let Redis write a new one. Or import from redis://HOST.";
@@ -43,41 +37,44 @@ public final class DumpFile {
 
     private DumpFile() {}
 
-    /** Recognizes a file or a directory, by its name or its first bytes. */
-    public static Kind kind(Path path) throws IOException {
-        if (AofFiles.manifest(path) != null) {
-            return Kind.AOF;
-        } else if (Files.isDirectory(path)) {
-            return Kind.OTHER;
-        }
-        String name = Unpacked.nameOf(String.valueOf(path.getFileName()));
-        if (name.endsWith(".rdb") || name.endsWith(".aof")) {
-            return name.endsWith(".rdb") ? Kind.RDB : Kind.AOF;
-        }
-        try (BufferedInputStream in = new BufferedInputStream(Files.newInputStream(path))) {
-            Kind kind = kind(path.toString(), in);
-            return kind == Kind.RDB && name.contains(".aof") ? Kind.AOF : kind; // An AOF may begin with a snapshot.
-        }
-    }
-
-    /** Recognizes a stream by its first bytes, which stay unread. */
+    /**
+     * Recognizes a stream by its first bytes, which stay unread.
+     *
+     * @throws TransferException if it is an archive, or only the base of a log
+     */
     public static Kind kind(String name, BufferedInputStream in) throws IOException {
         in.mark(PEEKED_BYTES_MAX);
-        byte[] head;
-        try {
-            InputStream content = Unpacked.open(name, in);
-            head = content.readNBytes(1);
-            if (head.length == 1 && "RV*#".indexOf(head[0]) >= 0) { // Any other text need not wait for more.
-                head = ((char) head[0] + new String(content.readNBytes(HEAD_BYTES), ISO_8859_1)).getBytes(ISO_8859_1);
-            }
-        } catch (IOException e) {
-            head = new byte[0]; // The next reader meets the same failure, and reports it.
-        }
+        byte[] head = head(name, in);
         in.reset();
         in.mark(0);
-        return RdbFile.begins(head)
-                ? Kind.RDB
-                : COMMANDS.matcher(new String(head, ISO_8859_1)).lookingAt() ? Kind.AOF : Kind.OTHER;
+        if (TarFile.begins(head) || ZipSource.begins(head)) {
+            throw new TransferException(
+                    name + " is a zip or tar file, which import reads twice. Save it in a file, and import that.");
+        }
+        return switch (Role.of("", head)) {
+            case SNAPSHOT -> Kind.RDB;
+            case LOG -> Kind.AOF;
+            case BASE -> throw AofFiles.onlyBase(name, "rdb");
+            default -> Kind.OTHER;
+        };
+    }
+
+    private static byte[] head(String name, InputStream in) {
+        InputStream kept = new FilterInputStream(in) {
+            @Override
+            public void close() {}
+        };
+        byte[] head = new byte[StoredFile.HEAD_BYTES];
+        int count = 0;
+        try (InputStream content = Unpacked.open(name, kept)) {
+            count = Math.max(0, content.read(head));
+            if ("RV*#".indexOf(head[0]) >= 0) { // Any other text need not wait for more.
+                count += content.readNBytes(head, count, head.length - count);
+            }
+        } catch (IOException e) {
+            // The next reader meets the same failure, and reports it.
+        }
+        return Arrays.copyOf(head, count);
     }
 
     /**
@@ -85,23 +82,11 @@ public final class DumpFile {
      *
      * @param read receives how many more bytes of the file itself were read
      */
-    public static CountedInput open(Path file, LongConsumer read) throws IOException {
-        InputStream reporting = new FilterInputStream(Files.newInputStream(file)) {
-            @Override
-            public int read(byte[] bytes, int offset, int length) throws IOException {
-                int count = in.read(bytes, offset, length);
-                read.accept(Math.max(0, count));
-                return count;
-            }
-        };
+    public static CountedInput open(StoredFile file, LongConsumer read) {
         try {
-            return new CountedInput(Unpacked.open(file.toString(), reporting));
+            return new CountedInput(Unpacked.open(file.path(), file.opener(), read));
         } catch (IOException e) {
-            reporting.close();
-            throw flaw(file.toString(), 0, e);
-        } catch (RuntimeException e) {
-            reporting.close();
-            throw e;
+            throw flaw(file.path(), 0, e);
         }
     }
 
@@ -140,8 +125,15 @@ public final class DumpFile {
                 cause);
     }
 
-    /** Returns whether commands follow a snapshot. Redis ignores any other bytes behind it. */
-    static boolean hasCommands(CountedInput in) throws IOException {
-        return in.peek() == '*' || in.peek() == '#';
+    /** Call it behind a snapshot. Redis ignores any other bytes there. */
+    static void requireNoCommands(String name, CountedInput in) {
+        try {
+            if (in.peek() == '*' || in.peek() == '#') {
+                throw new TransferException("Commands follow the snapshot in " + name + ", so it is an AOF. Import it"
+                        + " alone, from a file, with --format aof.");
+            }
+        } catch (IOException e) {
+            throw flaw(name, in.count(), e);
+        }
     }
 }

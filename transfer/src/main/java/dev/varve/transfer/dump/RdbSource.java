@@ -8,6 +8,7 @@ import dev.varve.redis.Glob;
 import dev.varve.redis.rdb.RdbFile;
 import dev.varve.storage.io.Environment;
 import dev.varve.transfer.TransferException;
+import dev.varve.transfer.files.StoredFile;
 import dev.varve.transfer.importer.Item;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.redis.KeyMapping;
@@ -15,11 +16,11 @@ import dev.varve.transfer.redis.Omissions;
 import dev.varve.transfer.text.CountedInput;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 import java.util.SortedMap;
@@ -27,11 +28,9 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.LongConsumer;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** The keys of a snapshot of Redis. Keys whose deadline has passed are left out. */
+/** The keys of a snapshot of Redis, or of one for each shard. Keys whose deadline has passed are left out. */
 public final class RdbSource implements Source {
 
     /** Which keys are imported, and how. */
@@ -67,22 +66,28 @@ public final class RdbSource implements Source {
     /** How much there is to read: keys or bytes, or -1 if that is unknown. */
     public record Extent(long steps, boolean countsKeys) {}
 
-    private static final Pattern LIBRARY_NAME = Pattern.compile("(?i)\\sname=['\"]?(\\w+)");
-
     private final InstantSource clock = Environment.system().wallClock();
     private final Omissions omissions = new Omissions();
     private final SortedSet<Integer> foreignDatabases = new TreeSet<>();
-    private final String name;
-    private final CountedInput in;
+    private final SortedMap<String, byte[]> libraries = new TreeMap<>();
     private final Placement placement;
     private final Extent extent;
 
     /** Whether the input has nothing but the snapshot, and is closed with this. */
     private final boolean ownsInput;
 
-    private final Snapshot snapshot;
-    private long ordinal;
+    // Known only of files.
+    private final Deque<StoredFile> laterFiles = new ArrayDeque<>();
+    private final List<String> remarks = new ArrayList<>();
+    private @Nullable String missingSlots;
+
+    // The snapshot that is being read.
+    private String name;
+    private CountedInput in;
+    private Snapshot snapshot;
     private long offset;
+
+    private long ordinal;
     private long expired;
     private boolean isExpired;
     private boolean datesFields;
@@ -98,23 +103,32 @@ public final class RdbSource implements Source {
     }
 
     /**
-     * Reads a file once, to see that it is intact before there is an item.
+     * Reads the files once, to see that they are intact before there is an item.
      *
      * @param match the pattern of the keys; null for all
      * @param checked receives how many more bytes were read
      */
-    public static RdbSource ofFile(Path file, byte[] prefix, byte @Nullable [] match, LongConsumer checked)
+    public static RdbSource ofFiles(RedisFiles found, byte[] prefix, byte @Nullable [] match, LongConsumer checked)
             throws IOException {
-        long sizeBytes;
-        try (CountedInput in = DumpFile.open(file, checked)) {
-            DumpFile.readSnapshot(file.toString(), in, new RdbFile.Visitor() {});
-            sizeBytes = in.count();
-            requireNoCommands(file.toString(), in);
+        List<StoredFile> files = found.snapshots();
+        Placement placement = new Matching(prefix, match);
+        SnapshotSurvey.Result survey;
+        try {
+            survey = SnapshotSurvey.run(files, placement, checked);
         } catch (TransferException e) {
             throw new TransferException(e.getMessage() + " Nothing was imported.", e);
         }
-        CountedInput in = DumpFile.open(file, _ -> {});
-        return new RdbSource(file.toString(), in, new Matching(prefix, match), new Extent(sizeBytes, false), true);
+        StoredFile first = files.getFirst();
+        Extent extent = new Extent(survey.contentBytes(), false);
+        RdbSource source = new RdbSource(first.path(), DumpFile.open(first, _ -> {}), placement, extent, true);
+        source.laterFiles.addAll(files.subList(1, files.size()));
+        source.remarks.addAll(found.remarks());
+        if (survey.missingSlots() != null) {
+            source.missingSlots = "No key lies in the hash slots " + survey.missingSlots() + ", so the snapshot of a"
+                    + " shard is missing. Name the files of all shards in one command.";
+            source.remarks.add(source.missingSlots);
+        }
+        return source;
     }
 
     /** Reads a pipe. Its checksum is known only behind its last key. */
@@ -127,10 +141,11 @@ public final class RdbSource implements Source {
         return new RdbSource(name, commands, placement, extent, false);
     }
 
-    private static void requireNoCommands(String name, CountedInput in) throws IOException {
-        if (DumpFile.hasCommands(in)) {
-            throw new TransferException("Commands follow the snapshot in " + name + ", so it is an AOF. Import it"
-                    + " from a file whose name ends in .aof.");
+    /** Throws a {@link TransferException} if the files are evidently only some shards of a cluster */
+    public void requireAllShards() {
+        if (missingSlots != null) {
+            throw new TransferException(missingSlots + " Nothing was imported, because --mirror would delete the keys"
+                    + " of that shard. If that is intended, add --format rdb.");
         }
     }
 
@@ -145,18 +160,34 @@ public final class RdbSource implements Source {
 
     @Override
     public @Nullable Item next() throws IOException {
-        for (Snapshot.Piece piece = snapshot.next(); piece != null; piece = snapshot.next()) {
-            Item item = item(piece);
-            if (item != null) {
-                ordinal++;
-                offset = piece.offset();
-                return item.ttl() == null ? item : item.readAt(clock.instant());
+        do {
+            for (Snapshot.Piece piece = snapshot.next(); piece != null; piece = snapshot.next()) {
+                Item item = item(piece);
+                if (item != null) {
+                    ordinal++;
+                    offset = piece.offset();
+                    return item.ttl() == null ? item : item.readAt(clock.instant());
+                }
             }
-        }
-        if (ownsInput) {
-            requireNoCommands(name, in);
-        }
+            if (ownsInput) {
+                DumpFile.requireNoCommands(name, in);
+            }
+        } while (openNextFile());
         return null;
+    }
+
+    private boolean openNextFile() throws IOException {
+        noteLibraries();
+        StoredFile file = laterFiles.poll();
+        if (file == null) {
+            return false;
+        }
+        close();
+        name = file.path();
+        in = DumpFile.open(file, _ -> {});
+        offset = 0;
+        snapshot = new Snapshot(name, in, placement::takes);
+        return true;
     }
 
     private @Nullable Item item(Snapshot.Piece piece) {
@@ -212,12 +243,15 @@ public final class RdbSource implements Source {
     /** The code of the libraries of functions, by their names. Complete behind the last item. */
     @Override
     public SortedMap<String, byte[]> libraries() {
-        SortedMap<String, byte[]> libraries = new TreeMap<>();
+        noteLibraries();
+        return new TreeMap<>(libraries);
+    }
+
+    /** Each shard of a cluster has its own copy of a library. */
+    private void noteLibraries() {
         for (byte[] code : snapshot.libraries()) {
-            Matcher name = LIBRARY_NAME.matcher(new String(code, StandardCharsets.ISO_8859_1));
-            libraries.put(name.find() ? name.group(1) : "#" + libraries.size(), code);
+            libraries.put(Snapshot.libraryName(code), code);
         }
-        return libraries;
     }
 
     /** The database that the commands behind the snapshot use first. Known behind the last item. */
@@ -248,6 +282,11 @@ public final class RdbSource implements Source {
     @Override
     public boolean isWhole() {
         return omissions.isEmpty();
+    }
+
+    @Override
+    public List<String> remarks() {
+        return remarks;
     }
 
     @Override

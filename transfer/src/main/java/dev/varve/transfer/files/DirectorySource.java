@@ -13,7 +13,6 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -26,10 +25,6 @@ public final class DirectorySource implements Source {
     private final PassedOver passedOver = new PassedOver();
     private final String fingerprint;
     private final long bytes;
-
-    /** The log or the snapshot, if this is the directory of a Redis. */
-    private final @Nullable Path ofRedis;
-
     private int next;
 
     public DirectorySource(Path directory, byte[] prefix) throws IOException {
@@ -49,11 +44,6 @@ public final class DirectorySource implements Source {
         });
         files.sort((a, b) -> Arrays.compareUnsigned(a.key(), b.key()));
         this.bytes = files.stream().mapToLong(Found::bytes).sum();
-        this.ofRedis = Stream.of("appendonlydir", "dump.rdb")
-                .map(directory::resolve)
-                .filter(Files::exists)
-                .findFirst()
-                .orElse(null);
         this.fingerprint = "directory of " + files.size() + " files, " + bytes + " bytes, " + digest();
     }
 
@@ -78,11 +68,7 @@ public final class DirectorySource implements Source {
 
     @Override
     public List<String> remarks() {
-        List<String> remarks = new ArrayList<>(passedOver.remarks());
-        if (ofRedis != null) {
-            remarks.add("Each file becomes one value. For the keys of Redis, import " + ofRedis + " instead.");
-        }
-        return remarks;
+        return passedOver.remarks();
     }
 
     @Override

@@ -22,6 +22,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.zip.CRC32;
 import java.util.zip.CRC32C;
+import java.util.zip.CheckedInputStream;
+import java.util.zip.ZipException;
 import org.apache.commons.compress.archivers.zip.UnicodePathExtraField;
 import org.apache.commons.compress.archivers.zip.UnixStat;
 import org.apache.commons.compress.archivers.zip.ZipArchiveEntry;
@@ -47,6 +49,9 @@ public final class ZipSource implements Source {
     private static final int END = 0x06054B50;
 
     private static final int END_64 = 0x06064B50;
+
+    /** How a zip file begins, with entries and without. */
+    private static final List<String> SIGNATURES = List.of("PK\3\4", "PK\5\6");
 
     private static final Duration ZONE_OFFSET_MAX = Duration.ofHours(14);
     private static final String DAMAGED = "its directory is damaged";
@@ -80,6 +85,18 @@ public final class ZipSource implements Source {
             channel.close();
             throw e;
         }
+    }
+
+    /** Returns whether a file is a zip file, by its name or its first bytes. */
+    public static boolean isZip(Path file) throws IOException {
+        try (InputStream in = Files.newInputStream(file)) {
+            return file.toString().matches("(?is).*\\.(zip|jar)") || begins(in.readNBytes(Integer.BYTES));
+        }
+    }
+
+    /** Returns whether these are the first bytes of a zip file. */
+    public static boolean begins(byte[] head) {
+        return SIGNATURES.stream().anyMatch(new String(head, StandardCharsets.ISO_8859_1)::startsWith);
     }
 
     /** Reads the directory. Local headers are read only with their entries, so damage in one affects no other. */
@@ -238,6 +255,34 @@ public final class ZipSource implements Source {
             throw new TransferException(damaged(found));
         }
         return value;
+    }
+
+    int count() {
+        return files.size();
+    }
+
+    String name(int index) {
+        return new String(files.get(index).key(), StandardCharsets.UTF_8);
+    }
+
+    ZipArchiveEntry entry(int index) {
+        return files.get(index).entry();
+    }
+
+    /** Opens an entry of any size. A wrong checksum fails the read that meets its end. */
+    InputStream open(int index) throws IOException {
+        Found found = files.get(index);
+        check(found);
+        return new CheckedInputStream(content(found.entry()), new CRC32()) {
+            @Override
+            public int read(byte[] bytes, int offset, int length) throws IOException {
+                int count = super.read(bytes, offset, length);
+                if (count < 0 && getChecksum().getValue() != found.entry().getCrc()) {
+                    throw new ZipException("the checksum is wrong");
+                }
+                return count;
+            }
+        };
     }
 
     /** Opens an entry. The library reads the local header with shared state; its streams can be read in parallel. */

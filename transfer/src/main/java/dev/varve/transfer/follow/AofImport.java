@@ -80,7 +80,7 @@ public final class AofImport {
         } else {
             RdbSource.Extent extent = new RdbSource.Extent(first.snapshotBytes(), false);
             try (CountedInput in = DumpFile.open(first.file(), _ -> {});
-                    RdbSource snapshot = RdbSource.before(first.file().toString(), in, move.scope(), extent)) {
+                    RdbSource snapshot = RdbSource.before(first.file().path(), in, move.scope(), extent)) {
                 keys = replay.copy(snapshot);
             }
         }

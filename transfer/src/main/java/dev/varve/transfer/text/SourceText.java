@@ -21,7 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongConsumer;
 
-/** The text of a source, which gzip may have compressed: UTF-8 whose beginning can be seen before it is read. */
+/** The text of a source, which may be compressed: UTF-8 whose beginning can be seen before it is read. */
 public final class SourceText implements AutoCloseable {
 
     /** The length of {@link #head}. */

@@ -67,15 +67,18 @@ public final class TextInput extends InputStream {
      */
     public static String read(Path file, int bytesMax) throws IOException {
         try (TextInput in = open(file)) {
-            byte[] bytes = in.readNBytes(bytesMax + 1);
-            if (bytes.length > bytesMax) {
-                throw new TransferException(
-                        "The file " + file + " is too large: it has more than " + Wording.size(bytesMax) + " of text.");
-            }
-            return new String(bytes, StandardCharsets.UTF_8)
-                    .replace("\r\n", "\n")
-                    .replace('\r', '\n');
+            return in.readAll(bytesMax);
         }
+    }
+
+    /** Reads the rest, like {@link #read(Path, int)}. */
+    public String readAll(int bytesMax) throws IOException {
+        byte[] bytes = readNBytes(bytesMax + 1);
+        if (bytes.length > bytesMax) {
+            throw new TransferException(
+                    "The file " + name + " is too large: it has more than " + Wording.size(bytesMax) + " of text.");
+        }
+        return new String(bytes, StandardCharsets.UTF_8).replace("\r\n", "\n").replace('\r', '\n');
     }
 
     @Override

@@ -1,17 +1,39 @@
 package dev.varve.transfer.text;
 
+import com.github.luben.zstd.ZstdInputStream;
 import dev.varve.transfer.TransferException;
 import java.io.BufferedInputStream;
+import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.Locale;
+import java.util.function.LongConsumer;
+import java.util.regex.Pattern;
 import java.util.zip.GZIPInputStream;
+import org.apache.commons.compress.compressors.bzip2.BZip2CompressorInputStream;
+import org.apache.commons.compress.compressors.lz4.FramedLZ4CompressorInputStream;
 
-/** What a file holds that may be compressed: gzip is unpacked, other programs are named. */
+/** Decompresses what gzip, zstd, lz4 or bzip2 has written. The first bytes decide, and not the name. */
 public final class Unpacked {
 
     private static final int BUFFER_BYTES = 64 << 10;
     private static final int MAGIC_BYTES = 4;
+
+    private static final int ZSTD = 0x28B52FFD;
+
+    /** The output of {@code pzstd} begins with a frame that decoders skip. */
+    private static final int PARALLEL_ZSTD = 0x502A4D18;
+
+    private static final int LZ4 = 0x04224D18;
+    private static final int LEGACY_LZ4 = 0x02214C18;
+    private static final int XZ = 0xFD377A58;
+
+    private static final Pattern SUFFIX = Pattern.compile("(?i)\\.(gz|zstd?|lz4|bz2|xz)$");
+
+    /** Opens the bytes of a file, as they are stored. */
+    public interface Opener {
+        InputStream open() throws IOException;
+    }
 
     private Unpacked() {}
 
@@ -19,7 +41,7 @@ public final class Unpacked {
      * The content of a stream.
      *
      * @param name names the stream in messages
-     * @throws TransferException if another program than gzip has compressed it
+     * @throws TransferException if it is compressed in a known form that this class cannot read
      */
     public static InputStream open(String name, InputStream in) throws IOException {
         BufferedInputStream buffered = new Peeking(in);
@@ -32,23 +54,60 @@ public final class Unpacked {
         }
         if (magic >>> 16 == 0x1F8B) {
             return new GZIPInputStream(buffered, BUFFER_BYTES);
+        } else if (magic >= 0x425A6831 && magic <= 0x425A6839) { // "BZh1" to "BZh9"
+            return new BZip2CompressorInputStream(buffered, true);
         }
-        String program = switch (magic) {
-            case 0x28B52FFD -> "zstd";
-            case 0xFD377A58 -> "xz";
-            default -> magic >>> 8 == 0x425A68 ? "bzip2" : "";
+        return switch (magic) {
+            case ZSTD, PARALLEL_ZSTD -> new ZstdInputStream(buffered);
+            case LZ4 -> new FramedLZ4CompressorInputStream(buffered, true);
+            case LEGACY_LZ4 -> throw unreadable(name, "the old format of lz4", "lz4");
+            case XZ -> throw unreadable(name, "xz", "xz");
+            default -> buffered;
         };
-        if (!program.isEmpty()) {
-            throw new TransferException(name + " is compressed with " + program + ". Decompress it: " + program
-                    + " -dc " + name + " | varve import -");
-        }
-        return buffered;
     }
 
-    /** A name in lower case, without the suffix that gzip adds. */
+    /**
+     * Opens the content of a file.
+     *
+     * @param read receives how many more bytes of the file itself were read
+     */
+    public static InputStream open(String name, Opener file, LongConsumer read) throws IOException {
+        InputStream reporting = new FilterInputStream(file.open()) {
+            @Override
+            public int read(byte[] bytes, int offset, int length) throws IOException {
+                int count = in.read(bytes, offset, length);
+                read.accept(Math.max(0, count));
+                return count;
+            }
+
+            @Override
+            public long skip(long bytes) throws IOException {
+                long count = in.skip(bytes);
+                read.accept(count);
+                return count;
+            }
+        };
+        try {
+            return open(name, reporting);
+        } catch (IOException | RuntimeException e) {
+            reporting.close();
+            throw e;
+        }
+    }
+
+    private static TransferException unreadable(String name, String form, String program) {
+        return new TransferException(name + " is compressed with " + form + ". Decompress it with '" + program
+                + " -d', and import the result.");
+    }
+
+    /** A name in lower case, without the suffix that its compression has added. */
     public static String nameOf(String file) {
-        String name = file.toLowerCase(Locale.ROOT);
-        return name.endsWith(".gz") ? name.substring(0, name.length() - ".gz".length()) : name;
+        return withoutSuffix(file).toLowerCase(Locale.ROOT);
+    }
+
+    /** A name without the suffix that its compression has added. */
+    public static String withoutSuffix(String file) {
+        return SUFFIX.matcher(file).replaceFirst("");
     }
 
     /** Knows whether more follows: a gzip stream asks this to find out whether another one stands behind it. */

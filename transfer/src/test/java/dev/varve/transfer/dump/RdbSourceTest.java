@@ -50,8 +50,12 @@ class RdbSourceTest {
         return (head + new String(HexFormat.of().parseHex(hex.replace(" ", "")), ISO_8859_1)).getBytes(ISO_8859_1);
     }
 
+    private static RedisFiles found(Path file) throws IOException {
+        return RedisFiles.find(List.of(file), null, _ -> {});
+    }
+
     private RdbSource open(byte[] file) throws IOException {
-        return RdbSource.ofFile(Files.write(directory.resolve("dump.rdb"), file), NO_PREFIX, null, _ -> {});
+        return RdbSource.ofFiles(found(Files.write(directory.resolve("dump.rdb"), file)), NO_PREFIX, null, _ -> {});
     }
 
     private static Map<String, String> read(RdbSource source) throws IOException {
@@ -133,8 +137,8 @@ class RdbSourceTest {
         try (OutputStream out = new GZIPOutputStream(Files.newOutputStream(file))) {
             out.write(saved("valkey-9.1"));
         }
-        assertThat(DumpFile.kind(file)).isEqualTo(DumpFile.Kind.RDB);
-        assertThat(read(RdbSource.ofFile(file, "p/".getBytes(ISO_8859_1), "ci*".getBytes(ISO_8859_1), _ -> {})))
+        assertThat(found(file).kind()).isEqualTo(DumpFile.Kind.RDB);
+        assertThat(read(RdbSource.ofFiles(found(file), "p/".getBytes(ISO_8859_1), "ci*".getBytes(ISO_8859_1), _ -> {})))
                 .isEqualTo(Map.of("p/city", "Turku", "@redis-db/3/p/city", "Uppsala"));
     }
 

@@ -131,6 +131,6 @@ class JsonFormsTest {
         Files.write(file, new byte[] {(byte) 0xFD, '7', 'z', 'X', 'Z', 0});
         assertThatThrownBy(() -> new JsonSource(SourceText.file(file, read -> {}), new byte[0], false))
                 .isInstanceOf(TransferException.class)
-                .hasMessageContaining("xz -dc");
+                .hasMessageContaining("'xz -d'");
     }
 }
