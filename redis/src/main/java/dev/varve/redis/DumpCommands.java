@@ -152,7 +152,11 @@ final class DumpCommands {
             value.read(item -> view.put(key, item.getFirst(), 0));
         } else {
             Rows rows = Items.writable(view.create(key, value.type()), view);
-            value.read(item -> Items.of(value.type()).add(rows, List.of(item)));
+            Items items = Items.of(value.type());
+            value.read(item -> {
+                items.requireLevel(view, List.of(item));
+                items.add(rows, List.of(item));
+            });
         }
     }
 

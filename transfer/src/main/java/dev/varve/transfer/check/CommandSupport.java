@@ -18,7 +18,7 @@ public final class CommandSupport {
     private static final String OF_SERVER = """
             acl|cat,getuser,list,users,whoami
             client|caching,getname,getredir,id,info,kill,list,no-evict,no-touch,reply,setinfo,setname
-            client|tracking,trackinginfo,unblock
+            client|capa,tracking,trackinginfo,unblock
             cluster|info,keyslot,myid,myshardid,nodes,shards,slots
             command|count,docs,getkeys,getkeysandflags,info,list
             config|get,resetstat,set
