@@ -20,7 +20,7 @@ import tools.jackson.core.ObjectWriteContext;
  */
 record CheckReport(Map<String, String> facts, List<Comparison> comparisons, List<DeclaredCost> declared) {
 
-    private static final String ROW = "| %-18s | %-18s | %11s | %11s | %6s | %-8s |";
+    private static final String ROW = "| %-25s | %-18s | %11s | %11s | %6s | %-8s |";
 
     boolean passed() {
         return having(Verdict.FAILED).isEmpty();
@@ -47,13 +47,14 @@ record CheckReport(Map<String, String> facts, List<Comparison> comparisons, List
 
     private String row(Comparison comparison) {
         Verdict verdict = comparison.verdict(declared);
+        String remark = comparison.remark().isEmpty() ? "" : " (" + comparison.remark() + ")";
         return ROW.formatted(
                 comparison.workload().title(),
                 comparison.figure().title,
                 number(comparison.figure(), comparison.other()),
                 number(comparison.figure(), comparison.ours()),
                 Double.isInfinite(comparison.ratio()) ? "new" : Report.decimal(comparison.ratio()),
-                verdict == Verdict.FAILED ? verdict.name() : id(verdict));
+                (verdict == Verdict.FAILED ? verdict.name() : id(verdict)) + remark);
     }
 
     private static String number(Figure figure, double value) {
@@ -97,6 +98,9 @@ record CheckReport(Map<String, String> facts, List<Comparison> comparisons, List
         json.writeStringProperty("workload", comparison.workload().id);
         json.writeStringProperty("figure", comparison.figure().id);
         json.writeStringProperty("verdict", id(comparison.verdict(declared)));
+        if (!comparison.remark().isEmpty()) {
+            json.writeStringProperty("remark", comparison.remark());
+        }
         if (Double.isFinite(comparison.ratio())) {
             json.writeNumberProperty("ratio", comparison.ratio());
         } else {

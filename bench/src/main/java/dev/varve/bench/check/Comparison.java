@@ -7,8 +7,13 @@ import java.util.List;
  * A figure of a workload in both builds.
  *
  * @param pairs the measurements; at least one
+ * @param remark how a build differed from what the workload asks for, or an empty text
  */
-record Comparison(Workload workload, Figure figure, List<Pair> pairs) {
+record Comparison(Workload workload, Figure figure, List<Pair> pairs, String remark) {
+
+    Comparison(Workload workload, Figure figure, List<Pair> pairs) {
+        this(workload, figure, pairs, "");
+    }
 
     /** A measurement of the other build, and one of this build under the same conditions. */
     record Pair(double other, double ours) {
@@ -38,10 +43,15 @@ record Comparison(Workload workload, Figure figure, List<Pair> pairs) {
         return Results.median(pairs.stream().mapToDouble(Pair::ratio).toArray());
     }
 
+    /** With many clients or none, timing decides which requests or heartbeats share a message or an fsync. */
+    private double limit() {
+        return workload.isOfClusterPart() && workload.setting.clients() != 1 ? Figure.TIMING_LIMIT : figure.limit;
+    }
+
     Verdict verdict(List<DeclaredCost> declared) {
         double growth = Results.median(
                 pairs.stream().mapToDouble(pair -> pair.ours() - pair.other()).toArray());
-        if (ratio() <= figure.limit || growth <= figure.slack) {
+        if (ratio() <= limit() || growth <= figure.slack) {
             return Verdict.PASSED;
         }
         return declared.stream().anyMatch(cost -> cost.covers(this)) ? Verdict.DECLARED : Verdict.FAILED;

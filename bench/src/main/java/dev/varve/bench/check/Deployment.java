@@ -35,8 +35,8 @@ final class Deployment implements Closeable {
     private final List<Process> servers = new ArrayList<>();
     private final List<String> http;
 
-    /** The Redis address of a single server, or the Raft addresses of a cluster. */
-    private final List<String> second;
+    private final List<String> redis;
+    private final List<String> raft;
 
     /** The HTTP address that gets the requests. */
     private String leader;
@@ -46,21 +46,31 @@ final class Deployment implements Closeable {
      *
      * @param ports gives unused ports
      * @param javaOptions further options for the JVMs, separated by spaces
+     * @param serverOptions further options for {@code varve server}
      */
-    Deployment(Processes processes, IntSupplier ports, Build build, int nodes, String javaOptions, Requests requests) {
+    Deployment(
+            Processes processes,
+            IntSupplier ports,
+            Build build,
+            int nodes,
+            String javaOptions,
+            List<String> serverOptions,
+            Requests requests) {
         this.processes = processes;
         this.build = build;
         this.requests = requests;
         starter = new ServerStarter(processes, START);
         http = addresses(ports, nodes);
-        second = addresses(ports, nodes);
+        redis = addresses(ports, nodes);
+        raft = addresses(ports, nodes == 1 ? 0 : nodes);
         leader = http.getFirst();
         String options = String.join(" ", System.getenv().getOrDefault("VARVE_JAVA_OPTS", ""), OPTIONS, javaOptions);
         for (int node = 0; node < nodes; node++) {
             List<String> command = new ArrayList<>(List.of("env", "VARVE_JAVA_OPTS=" + options));
             command.addAll(List.of(build.launcher().toString(), "server", "--data", name(node)));
-            command.addAll(List.of("--http", http.get(node)));
-            command.addAll(nodes == 1 ? List.of("--resp", second.getFirst()) : VarveCluster.options(second, node));
+            command.addAll(List.of("--http", http.get(node), "--resp", redis.get(node)));
+            command.addAll(nodes == 1 ? List.of() : VarveCluster.options(raft, node));
+            command.addAll(serverOptions);
             servers.add(starter.startTalking(name(node), command));
         }
     }
@@ -77,12 +87,17 @@ final class Deployment implements Closeable {
     void prepare() throws IOException {
         if (servers.size() > 1) {
             leader = VarveCluster.awaitLeader(starter, name(0), http);
-            return;
+        } else {
+            starter.await(name(0), () -> starter.answers("http://" + leader + "/readyz"));
         }
-        starter.await(name(0), () -> starter.answers("http://" + leader + "/readyz"));
-        try (Clients client = new Clients(port(second.getFirst()), false, 1)) {
+        try (Clients client = new Clients(port(redis.get(http.indexOf(leader))), false, 1)) {
             client.send(requests.preparations(), requests::preparation, 1);
         }
+    }
+
+    /** Divides the keys evenly among some shards. */
+    void shard(int shards) {
+        VarveCluster.shard(starter, name(0), leader, requests.boundaries(shards));
     }
 
     /** Fails if the requests no longer go to the leader. Forwarding them has other costs. */
@@ -95,7 +110,13 @@ final class Deployment implements Closeable {
     }
 
     Clients connect(Workload workload, int count) throws IOException {
-        return new Clients(port(workload.isHttp() ? leader : second.getFirst()), workload.isHttp(), count);
+        int node = (http.indexOf(leader) + (workload == Workload.FOLLOWER_GET ? 1 : 0)) % http.size();
+        return new Clients(port((workload.isHttp() ? http : redis).get(node)), workload.isHttp(), count);
+    }
+
+    KernelCounters counters() {
+        return new KernelCounters(
+                processes, servers, raft.stream().map(Deployment::port).toList());
     }
 
     private static int port(String address) {

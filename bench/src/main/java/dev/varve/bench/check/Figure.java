@@ -3,10 +3,18 @@ package dev.varve.bench.check;
 /** A cost of one request, and how far it may grow. */
 enum Figure {
     CALLS("calls", "system calls", 1.1, 0.05),
+    /** Includes polls, futexes and the calls that wake an event loop. */
+    ALL_CALLS("all-calls", "all system calls", Figure.TIMING_LIMIT, 0.5),
+    POLLS("polls", "polls", Figure.TIMING_LIMIT, 0.5),
+    WAKE_UPS("wake-ups", "wake-ups", Figure.TIMING_LIMIT, 0.5),
+    MESSAGES("messages", "messages", 1.1, 0.05),
     FSYNCS("fsyncs", "fsyncs", 1.1, 0.05),
     WRITTEN("written", "written bytes", 1.1, 8),
     ALLOCATED("allocated", "allocated bytes", 1.1, 8),
     TIME("time", "processor time, µs", 1.3, 0);
+
+    /** The largest ratio that passes for a count that depends on timing. */
+    static final double TIMING_LIMIT = 1.5;
 
     /** The name in options and in JSON. */
     final String id;

@@ -10,7 +10,12 @@ interface Part {
     interface Starter {
 
         /** Returns when the servers are ready. The further options for their JVMs are separated by spaces. */
-        Deployment start(Build build, String javaOptions, Requests requests) throws IOException;
+        Deployment start(Build build, String javaOptions, List<String> serverOptions, Requests requests)
+                throws IOException;
+
+        default Deployment start(Build build, String javaOptions, Requests requests) throws IOException {
+            return start(build, javaOptions, List.of(), requests);
+        }
     }
 
     /** Compares the builds in workloads that all have the same number of nodes. */

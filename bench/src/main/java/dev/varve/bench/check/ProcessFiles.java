@@ -4,8 +4,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 
@@ -68,6 +70,21 @@ final class ProcessFiles {
             }
         }
         return threads;
+    }
+
+    /** Returns how often each thread has got a processor, by its id. */
+    Map<Long, Long> wakeUps() throws IOException {
+        Map<Long, Long> byThread = new HashMap<>();
+        for (Path thread : list("task")) {
+            try {
+                String[] fields =
+                        Files.readString(thread.resolve("schedstat")).strip().split(" ", -1);
+                byThread.put(Long.valueOf(thread.getFileName().toString()), Long.valueOf(fields[2]));
+            } catch (IOException _) {
+                // The thread has ended.
+            }
+        }
+        return byThread;
     }
 
     /** Returns the descriptors by which threads wake an event loop. */

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.stream.IntStream;
 
 /** Makes the requests of the workloads. Every instance makes the same sequence, so both builds get the same work. */
 final class Requests {
@@ -30,7 +31,7 @@ final class Requests {
         }
     }
 
-    /** Returns the number of Redis commands that prepare a single server for all workloads. */
+    /** Returns the number of Redis commands that prepare a store for all workloads. */
     int preparations() {
         return keys / FILL_KEYS + 1;
     }
@@ -60,7 +61,9 @@ final class Requests {
                 yield head("PUT", host) + "Content-Length: " + value.length() + "\r\n\r\n" + value;
             }
             case GET -> head("GET", host) + "\r\n";
-            case SET -> command("SET", key("key-"), value());
+            case SET, LONE_SET, MANY_SETS, SHARDED_SETS -> command("SET", key("key-"), value());
+            case LONE_GET, LEASE_GET, FOLLOWER_GET -> command("GET", key("key-"));
+            case IDLE, IDLE_SHARDS -> throw new IllegalArgumentException(workload + " has no requests");
             case PIPELINED_GET -> {
                 StringBuilder pipeline = new StringBuilder();
                 for (int i = 0; i < PIPELINE; i++) {
@@ -71,6 +74,13 @@ final class Requests {
             case INCR -> command("INCR", key("count-"));
             case SCRIPT -> command("EVALSHA", SCRIPT_SHA1, "1", key("hash-"), value());
         };
+    }
+
+    /** Returns the first keys of all but the first of some equal parts of the keys. */
+    List<String> boundaries(int parts) {
+        return IntStream.range(1, parts)
+                .mapToObj(part -> key("key-", part * keys / parts))
+                .toList();
     }
 
     private String head(String method, String host) {

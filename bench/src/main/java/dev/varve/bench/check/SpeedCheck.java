@@ -21,6 +21,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -34,7 +35,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "Compares the costs of a request in this clone with those in another build, and exits with 1 if one has"
                     + " grown. Prints a table, and writes it with JSON.",
-            "Needs Linux and strace (Debian: apt-get install strace)."
+            "Needs Linux, strace, perf and ss (Debian: apt-get install strace linux-perf iproute2), and root for perf."
         },
         footer = {
             "",
@@ -43,6 +44,10 @@ import picocli.CommandLine.Parameters;
                     + " out, and so is background work. The servers run without the optimizing compiler, whose"
                     + " escape analysis depends on timing. A cluster waits for all three nodes, and sends few"
                     + " heartbeats. This part also works on a busy machine.",
+            "Cluster: three nodes run with default settings, and the kernel counts all their system calls, polls,"
+                    + " wake-ups, messages and fsyncs. The messages and fsyncs of a lone request may"
+                    + " grow by a tenth. The other counts depend on timing, and may grow by half. This part needs a"
+                    + " quiet machine.",
             "Time: 64 clients use 100,000 keys with values of 256 bytes. The builds take short turns, and the median"
                     + " ratio of their processor times may be 1.3. Flushes, merges and garbage collection count; the"
                     + " JVM's compiler does not. This part needs a quiet machine."
@@ -51,7 +56,9 @@ public final class SpeedCheck implements Callable<Integer> {
 
     private static final String NAME = "check";
     private static final String COUNTS = "counts";
+    private static final String CLUSTER = "cluster";
     private static final String TIME = "time";
+    private static final List<String> PARTS = List.of(COUNTS, CLUSTER, TIME);
 
     private final Console console;
     private final Steps steps;
@@ -68,25 +75,31 @@ public final class SpeedCheck implements Callable<Integer> {
             description = "A commit or a launcher to check instead of this clone.")
     private @Nullable String ours;
 
-    @Option(names = "--only", paramLabel = "PART", description = "Runs one part: counts or time.")
-    private @Nullable String only;
+    @Option(
+            names = "--only",
+            paramLabel = "PART",
+            split = ",",
+            defaultValue = "counts,cluster,time",
+            description = "Runs only some of the parts counts, cluster and time.")
+    private List<String> only = List.of();
 
     @Option(
             names = "--workloads",
             paramLabel = "NAME",
             split = ",",
-            defaultValue = "put,get,SET,GET,INCR,script,cluster",
-            description = "Default: ${DEFAULT-VALUE}. GET is pipelined, script runs HSET, and cluster is a put on three"
-                    + " nodes.")
+            description = "Default: all. The parts counts and time have put, get, SET, GET, INCR, script and cluster."
+                    + " GET is pipelined, script runs HSET, and cluster is a put on three nodes. The part cluster has"
+                    + " lone-GET, lone-SET, many-SET, idle, shards-SET, shards-idle, lease-GET and follower-GET.")
     private List<String> workloads = List.of();
 
     @Option(
             names = "--declare",
             paramLabel = "COST",
             split = ",",
-            description = "A cost that the change must have, as WORKLOAD:FIGURE=RATIO, such as put:allocated=1.25."
-                    + " Up to this ratio it is reported without failing. The figures are calls, fsyncs, written,"
-                    + " allocated and time. The workload may be 'all', and the ratio 'any'.")
+            description =
+                    "A cost that the change must have, as WORKLOAD:FIGURE=RATIO, such as put:allocated=1.25."
+                            + " Up to this ratio it is reported without failing. The figures are calls, fsyncs, written,"
+                            + " allocated, time, all-calls, polls, wake-ups and messages. The workload may be 'all', and the ratio 'any'.")
     private List<String> declared = List.of();
 
     @Option(
@@ -114,7 +127,7 @@ public final class SpeedCheck implements Callable<Integer> {
     @Option(
             names = "--port",
             paramLabel = "N",
-            description = "The first of 32 consecutive ports for the servers. Default: any free ports.")
+            description = "The first of 100 consecutive ports for the servers. Default: any free ports.")
     private int nextPort;
 
     @Mixin
@@ -132,8 +145,6 @@ public final class SpeedCheck implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         checkOptions();
-        List<Workload> chosen =
-                workloads.stream().map(Workload::named).distinct().sorted().toList();
         List<DeclaredCost> costs = declared.stream().map(DeclaredCost::parse).toList();
         List<Patch> faults = plant == null ? List.of() : List.of(fault(plant));
 
@@ -150,12 +161,17 @@ public final class SpeedCheck implements Callable<Integer> {
         }
 
         List<Comparison> comparisons = new ArrayList<>();
-        if (counts()) {
-            comparisons.addAll(run(COUNTS, new Counting(processes, steps), chosen, processes, theirs, mine));
+        if (runs(COUNTS)) {
+            comparisons.addAll(run(COUNTS, new Counting(processes, steps), processes, theirs, mine));
         }
-        if (times()) {
+        if (runs(CLUSTER) || runs(TIME)) {
             facts.put("processors busy with other work", Report.count(100 * Machine.busyShare()) + " %");
-            comparisons.addAll(run(TIME, new Timing(steps, warmUps, pairs), chosen, processes, theirs, mine));
+        }
+        if (runs(CLUSTER)) {
+            comparisons.addAll(run(CLUSTER, new ClusterCounting(processes, steps), processes, theirs, mine));
+        }
+        if (runs(TIME)) {
+            comparisons.addAll(run(TIME, new Timing(steps, warmUps, pairs), processes, theirs, mine));
         }
         comparisons.sort(Comparator.comparing(Comparison::workload));
         steps.say("done; the report goes to " + output.path(NAME));
@@ -167,24 +183,44 @@ public final class SpeedCheck implements Callable<Integer> {
     private void checkOptions() {
         Commands.bounds("--pairs", pairs, 1, 100);
         Commands.bounds("--warm-up", warmUps, 0, 100);
-        Commands.bounds("--port", nextPort, 0, 65_504);
-        if (only != null && !only.equals(COUNTS) && !only.equals(TIME)) {
-            throw new Failure("--only is '" + only + "', but must be counts or time.");
+        Commands.bounds("--port", nextPort, 0, 65_436);
+        for (String part : only) {
+            if (!PARTS.contains(part)) {
+                throw new Failure("--only has '" + part + "', but the parts are " + String.join(", ", PARTS) + ".");
+            }
         }
-        if (!counts() && !times()) {
-            throw new Failure("--plant works only for the counts. Leave out '--only time'.");
+        if (plant != null && !runs(COUNTS)) {
+            throw new Failure("--plant works only for the part counts. Leave out --only and --workloads.");
         }
-        if (counts() && !Programs.isInstalled("strace")) {
-            throw new Failure("strace is missing. On Debian: apt-get install strace");
+        if (PARTS.stream().noneMatch(this::runs)) {
+            throw new Failure("The parts of --only have none of these workloads. '--help' lists those of each part.");
+        }
+        require(COUNTS, "strace", "strace");
+        require(CLUSTER, "perf", "linux-perf");
+        require(CLUSTER, "ss", "iproute2");
+    }
+
+    private void require(String part, String program, String debianPackage) {
+        if (runs(part) && !Programs.isInstalled(program)) {
+            throw new Failure(
+                    "The part " + part + " needs " + program + ". On Debian: apt-get install " + debianPackage);
         }
     }
 
-    private boolean counts() {
-        return !TIME.equals(only);
+    private boolean runs(String part) {
+        return only.contains(part)
+                && (plant == null || part.equals(COUNTS))
+                && !chosen(part).isEmpty();
     }
 
-    private boolean times() {
-        return !COUNTS.equals(only) && plant == null;
+    private List<Workload> chosen(String part) {
+        return (workloads.isEmpty()
+                        ? Stream.of(Workload.values())
+                        : workloads.stream().map(Workload::named))
+                .filter(workload -> workload.isOfClusterPart() == part.equals(CLUSTER))
+                .distinct()
+                .sorted()
+                .toList();
     }
 
     private static Patch fault(String name) {
@@ -201,18 +237,18 @@ public final class SpeedCheck implements Callable<Integer> {
     }
 
     /** Runs a part on new servers: first on single servers, then on clusters. */
-    private List<Comparison> run(
-            String title, Part part, List<Workload> chosen, Processes processes, Build theirs, Build mine)
+    private List<Comparison> run(String title, Part part, Processes processes, Build theirs, Build mine)
             throws IOException {
-        Map<Integer, List<Workload>> byNodes = chosen.stream()
+        Map<Integer, List<Workload>> byNodes = chosen(title).stream()
                 .collect(Collectors.groupingBy(workload -> workload.nodes, TreeMap::new, Collectors.toList()));
         List<Comparison> comparisons = new ArrayList<>();
         for (Map.Entry<Integer, List<Workload>> group : byNodes.entrySet()) {
             int nodes = group.getKey();
-            comparisons.addAll(part.compare(group.getValue(), theirs, mine, (build, options, requests) -> {
+            comparisons.addAll(part.compare(group.getValue(), theirs, mine, (build, javaOptions, options, requests) -> {
                 steps.say(title + ": starting " + (nodes == 1 ? "a server" : "a cluster") + ", " + build.name()
                         + " build");
-                Deployment deployment = new Deployment(processes, this::port, build, nodes, options, requests);
+                Deployment deployment =
+                        new Deployment(processes, this::port, build, nodes, javaOptions, options, requests);
                 deployment.prepare();
                 return deployment;
             }));

@@ -96,7 +96,7 @@ public final class ServerStarter implements AutoCloseable {
     private HttpResponse<String> successful(HttpRequest.Builder request) {
         try {
             HttpResponse<String> answer = send(request);
-            if (answer.statusCode() != 200) {
+            if (answer.statusCode() / 100 != 2) {
                 throw new Failure(answer.uri() + " answered " + answer.statusCode() + ": " + answer.body());
             }
             return answer;

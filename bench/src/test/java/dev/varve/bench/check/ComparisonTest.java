@@ -37,6 +37,35 @@ class ComparisonTest {
         }
     }
 
+    private static Verdict grown(Workload workload, Figure figure, double ratio) {
+        return verdict(new Comparison(workload, figure, List.of(new Pair(100, 100 * ratio))));
+    }
+
+    @Test
+    void aCountThatDependsOnTimingMayGrowByHalf() {
+        for (Figure count : List.of(Figure.ALL_CALLS, Figure.POLLS, Figure.WAKE_UPS)) {
+            assertThat(grown(Workload.LONE_SET, count, 1.49)).isEqualTo(Verdict.PASSED);
+            assertThat(grown(Workload.LONE_SET, count, 1.51)).isEqualTo(Verdict.FAILED);
+        }
+        for (Figure count : List.of(Figure.MESSAGES, Figure.FSYNCS)) {
+            assertThat(grown(Workload.LONE_SET, count, 1.11)).isEqualTo(Verdict.FAILED);
+            assertThat(grown(Workload.MANY_SETS, count, 1.49)).isEqualTo(Verdict.PASSED);
+            assertThat(grown(Workload.IDLE_SHARDS, count, 1.49)).isEqualTo(Verdict.PASSED);
+            assertThat(grown(Workload.SHARDED_SETS, count, 1.51)).isEqualTo(Verdict.FAILED);
+        }
+    }
+
+    @Test
+    void aRowSaysThatABuildRanWithoutItsLease() {
+        String remark = ClusterCounting.remark(
+                new ClusterCounting.Counts(Map.of(), true), new ClusterCounting.Counts(Map.of(), false));
+        Comparison row = new Comparison(Workload.LEASE_GET, Figure.MESSAGES, List.of(new Pair(4, 0)), remark);
+
+        CheckReport report = new CheckReport(Map.of(), List.of(row), List.of());
+        assertThat(report.markdown()).anyMatch(line -> line.contains("passed (no lease in the other build)"));
+        assertThat(report.json()).contains("\"remark\":\"no lease in the other build\"");
+    }
+
     @Test
     void aNewCostFailsUnlessItIsTiny() {
         assertThat(verdict(put(Figure.FSYNCS, 0, 0))).isEqualTo(Verdict.PASSED);
@@ -73,7 +102,7 @@ class ComparisonTest {
     void aWrongDeclarationNamesTheRemedy() {
         assertThatThrownBy(() -> costs("put:allocated")).hasMessageContaining("WORKLOAD:FIGURE=RATIO");
         assertThatThrownBy(() -> costs("PUT:calls=2")).hasMessageContaining("put, get, SET");
-        assertThatThrownBy(() -> costs("put:bytes=2")).hasMessageContaining("calls, fsyncs");
+        assertThatThrownBy(() -> costs("put:bytes=2")).hasMessageContaining("fsyncs, written");
     }
 
     @Test
