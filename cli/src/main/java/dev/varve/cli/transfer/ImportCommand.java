@@ -132,6 +132,9 @@ public final class ImportCommand implements Callable<Integer> {
         RedisScope scope = source.scope(console);
         move.validate(scope != null);
         try (Source items = source.open(console, connection, wait, keepGoing)) {
+            if (move.mirrors()) {
+                source.requireAllShards(items);
+            }
             return move.checks() ? check(items) : transfer(items, scope);
         }
     }

@@ -17,6 +17,7 @@ import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisFunctions;
 import java.io.IOException;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -81,10 +82,11 @@ final class ImportEnd implements AutoCloseable {
             count = Wording.count(all.size(), "library", "libraries") + " of functions";
             if (!all.isEmpty()) {
                 try (RedisConnection varve = move.port().connect()) {
-                    RedisFunctions.load(varve, all.values());
+                    RedisFunctions.Refused refused = RedisFunctions.load(varve, all);
+                    Optional.ofNullable(refused.loss()).ifPresent(losses);
+                    libraries = all.size() - refused.count();
                 }
-                libraries = all.size();
-                console.say("Loaded " + count + ".");
+                console.say("Loaded " + Wording.count(libraries, "library", "libraries") + " of functions.");
             }
         } catch (TransferException e) {
             String why = String.valueOf(e.getMessage()).replaceFirst("\\.?$", ".");

@@ -3,7 +3,6 @@ package dev.varve.cli.transfer;
 import dev.varve.cli.Console;
 import dev.varve.cli.Printable;
 import dev.varve.transfer.importer.Loss;
-import dev.varve.transfer.redis.RedisAddress;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
@@ -30,7 +29,7 @@ final class LossOptions {
         Set<Loss.Kind> allowed = EnumSet.noneOf(Loss.Kind.class);
         allowed.addAll(kinds);
         if (command.positionalParameters().getFirst().originalStringValues().stream()
-                .anyMatch(source -> RedisAddress.isIn(source) && source.matches(".*[^/]/[0-9]+"))) {
+                .anyMatch(source -> source.matches(".*[^/]/[0-9]+"))) {
             allowed.add(Loss.Kind.DATABASES);
         }
         return allowed;

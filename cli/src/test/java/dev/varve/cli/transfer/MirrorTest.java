@@ -94,7 +94,7 @@ class MirrorTest extends RedisFixture {
         run(ExitCode.OK, "import", url, "--leave-out", "functions");
         assertThat(shell.err()).contains("Not imported: 1 library", "admin");
         run(ExitCode.FAILED, "import", url, "--resp", resp());
-        assertThat(shell.err()).contains("Imported 2 entries", "name=shop' cannot be loaded", "admin");
+        assertThat(shell.err()).contains("Imported 2 entries", "'shop' cannot be loaded", "admin");
     }
 
     @Test

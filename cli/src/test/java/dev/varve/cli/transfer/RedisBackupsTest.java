@@ -151,6 +151,10 @@ class RedisBackupsTest extends RedisFixture {
         assertThat(shell.err()).contains("to 16383, so the snapshot of a shard is missing");
         int lowKeys = stored().size();
 
+        run(FAILED, "import", high, "--mirror", "--yes");
+        assertThat(shell.err()).contains("Name the files of all shards", "add --format rdb");
+        assertThat(stored()).hasSize(lowKeys);
+
         run(OK, "import", low, high, "--mirror", "--yes");
         assertThat(shell.err()).doesNotContain("is missing");
         assertThat(stored()).hasSize(keys.size());
@@ -288,11 +292,13 @@ class RedisBackupsTest extends RedisFixture {
         }
         shell.environment.put("REDISCLI_AUTH", "s3cret");
         gives("Turku", place);
+        send(redis, "SELECT 1", "SET other 1");
+        gives("Turku", place + "/0");
 
         run(USAGE, "import", "tcp://:s3cret@" + place);
         assertThat(shell.err()).contains("use redis://HOST:PORT").doesNotContain("s3cret");
         run(USAGE, "import", place, "s3cret@" + place);
         assertThat(shell.err()).contains("name one of its nodes").doesNotContain("s3cret");
-        gives("Turku", "redis://" + place);
+        gives("Turku", "redis://" + place + "/0");
     }
 }

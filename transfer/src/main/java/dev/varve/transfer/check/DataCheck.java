@@ -3,7 +3,6 @@ package dev.varve.transfer.check;
 import static dev.varve.protocol.Finding.Severity.ERROR;
 import static dev.varve.protocol.Finding.Severity.NOTE;
 import static dev.varve.protocol.Finding.Severity.WARNING;
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.varve.client.CollectionPart;
 import dev.varve.client.Keys;
@@ -257,10 +256,6 @@ public final class DataCheck {
                             + " the variables of a library keep nothing between calls.",
                     "Keep such state in keys.");
         }
-        libraries.forEach((name, code) -> {
-            if (!new String(code, ISO_8859_1).regionMatches(true, 0, "#!lua", 0, "#!lua".length())) {
-                add("functions", ERROR, "The library " + name + " is not written in Lua.", "Rewrite it in Lua.");
-            }
-        });
+        findings.addAll(LibraryCheck.run(libraries));
     }
 }

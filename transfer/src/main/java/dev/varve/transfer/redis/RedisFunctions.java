@@ -5,10 +5,13 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.varve.client.Keys;
 import dev.varve.transfer.TransferException;
+import dev.varve.transfer.Wording;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.redis.RedisConnection.Refusal;
 import java.io.IOException;
-import java.util.Collection;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +21,31 @@ public final class RedisFunctions {
 
     /** Varve waits some seconds for a leader before each refusal that may pass. */
     private static final int ATTEMPTS = 10;
+
+    private static final int NAMED_MAX = 5;
+
+    /** Takes {@code FUNCTION LOAD REPLACE}. */
+    public interface Server {
+        /** Returns the reply, which may be a {@link Refusal}. */
+        @Nullable
+        Object load(byte[] code) throws IOException;
+    }
+
+    /**
+     * The libraries that a server has refused.
+     *
+     * @param reasons whole sentences about the first ones; empty if there are none
+     */
+    public record Refused(int count, String reasons) {
+
+        /** Returns what an import lacks; null if nothing. */
+        public @Nullable Loss loss() {
+            String what = Wording.count(count, "library", "libraries");
+            return count == 0
+                    ? null
+                    : new Loss(Loss.Kind.FUNCTIONS, "Not imported: " + what + " of functions. " + reasons);
+        }
+    }
 
     private RedisFunctions() {}
 
@@ -46,20 +74,31 @@ public final class RedisFunctions {
         return libraries;
     }
 
-    /**
-     * Loads libraries. Each replaces the library with its name.
-     *
-     * @throws TransferException if the server refuses one
-     */
-    public static void load(RedisConnection redis, Collection<byte[]> libraries) throws IOException {
-        for (byte[] code : libraries) {
-            Refusal refusal = load(redis, code);
-            if (refusal != null) {
-                String header = new String(code, ISO_8859_1).lines().findFirst().orElse("");
-                throw new TransferException("The library " + Keys.show(header.getBytes(ISO_8859_1))
-                        + " cannot be loaded: " + refusal.message());
+    /** Loads libraries, also those behind one that is refused. Each replaces the library with its name. */
+    public static Refused load(RedisConnection redis, Map<String, byte[]> libraries) throws IOException {
+        return load(libraries, code -> load(redis, code));
+    }
+
+    /** The same for another kind of connection. */
+    public static Refused load(Map<String, byte[]> libraries, Server server) throws IOException {
+        List<String> sentences = new ArrayList<>();
+        int refused = 0;
+        boolean hasWrongCode = false;
+        for (Map.Entry<String, byte[]> library : libraries.entrySet()) {
+            if (server.load(library.getValue()) instanceof Refusal refusal) {
+                hasWrongCode |=
+                        refusal.message().matches("(?s)ERR (Error compiling|Error registering|Engine|the name) .*");
+                if (++refused <= NAMED_MAX) {
+                    sentences.add("The library " + Keys.show(library.getKey().getBytes(ISO_8859_1))
+                            + " cannot be loaded: " + refusal.message().replaceFirst("\\.?$", "."));
+                }
             }
         }
+        if (hasWrongCode) {
+            sentences.add("Correct such a library in the source, or delete it there with FUNCTION DELETE. Then repeat"
+                    + " the command.");
+        }
+        return new Refused(refused, String.join(" ", sentences));
     }
 
     private static @Nullable Refusal load(RedisConnection redis, byte[] code) throws IOException {

@@ -170,7 +170,7 @@ public final class RedisSink implements Sink {
     public void finish() {
         endCollection();
         if (target.has(Feature.FUNCTIONS)) {
-            target.load(libraries.values());
+            target.load(libraries);
         } else {
             libraries.keySet().forEach(name -> omissions.add(Reason.LIBRARY, name.getBytes(ISO_8859_1)));
         }

@@ -5,7 +5,6 @@ import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.redis.RedisConnection.Refusal;
 import java.io.IOException;
-import java.util.Collection;
 import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -164,8 +163,13 @@ public final class RedisTarget implements AutoCloseable {
     }
 
     /** Loads libraries on each master. */
-    void load(Collection<byte[]> libraries) {
-        onEach(node -> RedisFunctions.load(node.connection(), libraries));
+    void load(Map<String, byte[]> libraries) {
+        onEach(node -> {
+            RedisFunctions.Refused refused = RedisFunctions.load(node.connection(), libraries);
+            if (refused.count() > 0) {
+                throw new TransferException(refused.reasons());
+            }
+        });
     }
 
     /** Reads the last replies. Fails if Redis has made room by evicting keys, which no reply shows. */
