@@ -210,7 +210,9 @@ final class FamilyComparison {
             boolean repeatsBytes =
                     !printable.equals(wanted.text()) && found.text().startsWith(printable);
             boolean oldWords = redis70 && mode == Mode.LUA && wanted.text().contains("Redis command");
-            return repeatsBytes || (oldWords && found.text().contains("Redis command"));
+            boolean valkeyWords =
+                    found.text().replace("Redis command", "command").equals(wanted.text());
+            return repeatsBytes || valkeyWords || (oldWords && found.text().contains("Redis command"));
         }
         return canonical(family.comparable(command, wanted)).equals(canonical(family.comparable(command, found)));
     }
