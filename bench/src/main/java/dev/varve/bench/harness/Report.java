@@ -41,6 +41,10 @@ public final class Report {
         return lines;
     }
 
+    public boolean hasTargets() {
+        return !targets.isEmpty();
+    }
+
     /** Returns the table of the targets, line by line. */
     public List<String> targets() {
         List<String> lines = new ArrayList<>();

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.HdrHistogram.Histogram;
 
@@ -40,6 +41,7 @@ final class ClosedLoop {
     private static final int SILENCE_SECONDS_MAX = 60;
 
     private final int pipeline;
+    private final int replyCount;
     private final int numbers;
     private final ByteBuffer request;
 
@@ -65,13 +67,27 @@ final class ClosedLoop {
         }
     }
 
+    ClosedLoop(List<String> command, int pipeline, int numbers) {
+        this(command, List.of(), pipeline, numbers);
+    }
+
     /**
      * @param command words, in which each {@code #} stands for a random number
+     * @param after commands that end each pipeline, and do not count as requests
      * @param numbers the random numbers are below this
      */
-    ClosedLoop(List<String> command, int pipeline, int numbers) {
+    ClosedLoop(List<String> command, List<List<String>> after, int pipeline, int numbers) {
         this.pipeline = pipeline;
+        this.replyCount = pipeline + after.size();
         this.numbers = numbers;
+        String end = after.stream().map(ClosedLoop::encode).collect(Collectors.joining());
+        byte[] bytes = (encode(command).repeat(pipeline) + end).getBytes(ISO_8859_1);
+        this.request = ByteBuffer.allocateDirect(bytes.length).put(bytes);
+        this.holes =
+                IntStream.range(0, bytes.length).filter(at -> bytes[at] == '#').toArray();
+    }
+
+    private static String encode(List<String> command) {
         StringBuilder encoded = new StringBuilder("*" + command.size() + "\r\n");
         for (String word : command) {
             String wide = word.replace("#", "#" + "0".repeat(DIGITS - 1));
@@ -81,10 +97,7 @@ final class ClosedLoop {
                     .append(wide)
                     .append("\r\n");
         }
-        byte[] bytes = encoded.toString().repeat(pipeline).getBytes(ISO_8859_1);
-        this.request = ByteBuffer.allocateDirect(bytes.length).put(bytes);
-        this.holes =
-                IntStream.range(0, bytes.length).filter(at -> bytes[at] == '#').toArray();
+        return encoded.toString();
     }
 
     /** Sends pipelines until the requests or the seconds are used up. Returns the figures by name. */
@@ -145,7 +158,7 @@ final class ClosedLoop {
         }
         requestsLeft -= pipeline;
         waiting++;
-        client.counter.expect(pipeline);
+        client.counter.expect(replyCount);
         client.sentNanos = nowNanos;
         for (request.clear(); request.hasRemaining(); ) { // A pipeline fits into the empty buffer of a socket.
             client.channel.write(request);

@@ -183,7 +183,9 @@ final class ColdPart {
                     server -> cell("%,.0f", workload.id(), server, Series.PER_SECOND, 1)
                             + cell(" (%.1f", workload.id(), server, Series.P99_MICROS, 1e3)
                             + cell(" and %.0f", workload.id(), server, RedisLoad.SLOWEST_MICROS, 1e3)
-                            + cell("; %.0f)", workload.id(), server, RedisLoad.CPU_MICROS, 1)));
+                            + cell("; %.0f", workload.id(), server, RedisLoad.CPU_MICROS, 1)
+                            + cell("; %.1f %% missed", workload.id(), server, CacheLookups.MISS_PERCENT, 1)
+                            + ")"));
         }
         lines.add(storeRow("first read after kill -9, ms", "%,.0f", FIRST_READ_MILLIS, servers));
         return lines;

@@ -43,9 +43,13 @@ import picocli.CommandLine.Option;
             "Values have 256 bytes, and there are 64 clients unless a row names another number. The servers take turns,"
                     + " and each round has another order. A turn begins when the server before it is idle."
                     + " Ratios are taken within a round, and the median of the rounds is reported."
-                    + " The processor time is that of the server for each request. The JSON also has that of the client.",
+                    + " The processor time is that of the server for each request. The JSON also has that of the client."
+                    + " A row of reads also has the share of Varve's lookups that missed its cache of hot keys.",
             "Each part has new servers. Those of 'strings' stay idle while the next parts run, until their memory is"
                     + " measured again. 'tenfold' compares two Varve servers, one of them with ten times the keys.",
+            "'replicated' has three servers on each side: a cluster of Varve, another with --reads=lease, and a Valkey"
+                    + " with two replicas. Clients use the leader. Valkey gets WAIT 1 together with each SET. The"
+                    + " processor time is that of all three servers.",
             "'cold' has random values of 1 KiB, and new stores in each round. Each server runs in a control group with"
                     + " little memory, which needs root and cgroups v1. Varve gets --memory; Kvrocks gets 3/16 of the"
                     + " memory as its block cache, and three write buffers of 1/16. Eight clients load the data."
@@ -59,6 +63,7 @@ public final class RedisBench implements Callable<Integer> {
         strings,
         collections,
         tenfold,
+        replicated,
         cold
     }
 
@@ -69,7 +74,7 @@ public final class RedisBench implements Callable<Integer> {
             names = "--parts",
             paramLabel = "PART",
             split = ",",
-            description = "Any of ${COMPLETION-CANDIDATES}. Default: all but cold.")
+            description = "Any of ${COMPLETION-CANDIDATES}. Default: all but replicated and cold.")
     private List<Part> parts = List.of(Part.strings, Part.collections, Part.tenfold);
 
     @Option(
@@ -133,7 +138,8 @@ public final class RedisBench implements Callable<Integer> {
     @Option(
             names = "--older",
             paramLabel = "LAUNCHER",
-            description = "The launcher 'varve' of an older build, which then takes part in 'strings' and 'cold'.")
+            description = "The launcher 'varve' of an older build, which then takes part in 'strings',"
+                    + " 'replicated' and 'cold'.")
     private @Nullable Path older;
 
     @Mixin
@@ -223,6 +229,10 @@ public final class RedisBench implements Callable<Integer> {
                     List.of(RedisWorkload.named("SET, 64 clients"), RedisWorkload.named("GET, 64 clients")));
             if (!tenfold.isEmpty()) {
                 sections.put(Part.tenfold, inMemory.tenfold(tenfold));
+            }
+            List<RedisWorkload> replicated = rows(Part.replicated, ReplicatedPart.WORKLOADS);
+            if (!replicated.isEmpty()) {
+                sections.put(Part.replicated, new ReplicatedPart(run, keys).measure(replicated));
             }
             if (parts.contains(Part.cold)) {
                 measureCold(run, facts, sections);

@@ -24,7 +24,7 @@ final class RedisLoad {
     private static final String LINE_END = "\",?\"?";
 
     private final Processes processes;
-    private final RedisProcess server;
+    private final RedisService server;
     private final int keys;
     private final List<String> bullMq;
 
@@ -35,7 +35,7 @@ final class RedisLoad {
      * @param keys the number of keys
      * @param bullMq the command that runs BullMQ, without its port and number of jobs
      */
-    RedisLoad(Processes processes, RedisProcess server, int keys, List<String> bullMq) {
+    RedisLoad(Processes processes, RedisService server, int keys, List<String> bullMq) {
         this.processes = processes;
         this.server = server;
         this.keys = keys;
@@ -64,6 +64,7 @@ final class RedisLoad {
 
     /** The limits hold for the first command. The others are sent as often. */
     private Map<String, Double> send(RedisWorkload workload, long requestsMax, double secondsMax) {
+        CacheLookups lookups = workload.isRead() ? CacheLookups.of(processes, server) : null;
         double before = server.cpuMicros();
         Map<String, Double> figures = new HashMap<>();
         long requests = requestsMax;
@@ -78,6 +79,9 @@ final class RedisLoad {
         double all = (double) requests * workload.commands().size();
         figures.put(Series.PER_SECOND, all / seconds);
         figures.put(CPU_MICROS, (server.cpuMicros() - before) / all);
+        if (lookups != null) {
+            figures.putAll(CacheLookups.of(processes, server).since(lookups));
+        }
         return figures;
     }
 
@@ -85,7 +89,8 @@ final class RedisLoad {
         List<String> words = List.of(
                 command.replace("VALUE", "v".repeat(KeySpace.VALUE_BYTES)).split(" ", -1));
         try {
-            return new ClosedLoop(words, workload.pipeline(), keys * workload.spread())
+            List<List<String>> after = workload.isRead() ? List.of() : server.afterWrite();
+            return new ClosedLoop(words, after, workload.pipeline(), keys * workload.spread())
                     .run(server.port(), workload.clients(), requests, seconds);
         } catch (IOException | UncheckedIOException e) {
             throw new Failure("Cannot run '" + workload.title() + "': " + e.getMessage(), e);

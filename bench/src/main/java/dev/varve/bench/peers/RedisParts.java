@@ -1,6 +1,7 @@
 package dev.varve.bench.peers;
 
 import dev.varve.bench.harness.Bound;
+import dev.varve.bench.harness.ProcessMemory;
 import dev.varve.bench.harness.Report;
 import dev.varve.bench.harness.Series;
 import dev.varve.bench.harness.Target;
@@ -95,7 +96,12 @@ final class RedisParts {
             rounds.enter(many, RedisServer.VARVE, 10 * keys);
             rounds.measure();
             rounds.sample(LOADED, MEBIBYTES, process -> process.anonymousBytes() / MIB);
-            rounds.sample(HEAP, MEBIBYTES, process -> process.liveHeapBytes() / MIB);
+            rounds.sample(
+                    HEAP,
+                    MEBIBYTES,
+                    service -> ProcessMemory.liveHeapBytes(
+                                    run.processes(), service.servers().getFirst())
+                            / MIB);
             List<String> table = rounds.table();
             table.add(rounds.row("heap after a collection, MiB", HEAP, MEBIBYTES));
             table.add(rounds.row("anonymous memory, MiB", LOADED, MEBIBYTES));

@@ -1,6 +1,5 @@
 package dev.varve.bench.peers;
 
-import dev.varve.bench.harness.ProcessMemory;
 import dev.varve.bench.harness.Processes;
 import dev.varve.bench.harness.ServerStarter;
 import dev.varve.cli.Failure;
@@ -11,15 +10,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /** A running server for Redis clients. Closing kills it and removes its data. */
-final class RedisProcess implements AutoCloseable {
-
-    private static final long IDLE_LOOK_NANOS = 200_000_000;
-    private static final int IDLE_LOOKS_MAX = 50;
-
-    /** One tick of the system's clock for processor time. */
-    private static final double IDLE_MICROS_MAX = 10_000;
+final class RedisProcess implements RedisService {
 
     private static final long START_NANOS = TimeUnit.SECONDS.toNanos(60);
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
@@ -47,10 +41,10 @@ final class RedisProcess implements AutoCloseable {
         command = launch.command(name, port);
         process = processes.start(name, command);
         await(":", "EXISTS", "k");
-        int http = command.indexOf("--http");
-        if (http >= 0) { // Varve answers while it still warms up.
+        String http = http();
+        if (http != null) { // Varve answers while it still warms up.
             try (ServerStarter starter = new ServerStarter(processes, Duration.ofNanos(START_NANOS))) {
-                starter.await(name, () -> starter.answers("http://" + command.get(http + 1) + "/readyz"));
+                starter.await(name, () -> starter.answers("http://" + http + "/readyz"));
             }
         }
     }
@@ -80,7 +74,8 @@ final class RedisProcess implements AutoCloseable {
         return millis;
     }
 
-    int port() {
+    @Override
+    public int port() {
         return port;
     }
 
@@ -88,39 +83,15 @@ final class RedisProcess implements AutoCloseable {
         return processes.directory().resolve(name);
     }
 
-    /** Returns the processor time of all its threads so far, in microseconds. */
-    double cpuMicros() {
-        return cpuMicros(process);
+    @Override
+    public @Nullable String http() {
+        int option = command.indexOf("--http");
+        return option < 0 ? null : command.get(option + 1);
     }
 
-    private static double cpuMicros(Process server) {
-        return server.info().totalCpuDuration().orElse(Duration.ZERO).toNanos() / 1e3;
-    }
-
-    /** Waits until the server has finished its flushes, merges and compilations, or for ten seconds. */
-    void awaitIdle() {
-        awaitIdle(process);
-    }
-
-    /** A server with a child is not idle: Valkey rewrites its log in a child process. */
-    static void awaitIdle(Process server) {
-        for (int i = 0; i < IDLE_LOOKS_MAX; i++) {
-            double before = cpuMicros(server);
-            LockSupport.parkNanos(IDLE_LOOK_NANOS);
-            if (cpuMicros(server) - before <= IDLE_MICROS_MAX
-                    && server.children().findAny().isEmpty()) {
-                return;
-            }
-        }
-    }
-
-    long anonymousBytes() {
-        return ProcessMemory.anonymousBytes(Long.toString(process.pid()));
-    }
-
-    /** Returns the bytes of the objects that are in use. The server must be a JVM. */
-    long liveHeapBytes() {
-        return ProcessMemory.liveHeapBytes(processes, process);
+    @Override
+    public List<Process> servers() {
+        return List.of(process);
     }
 
     @Override

@@ -25,7 +25,14 @@ final class RedisRounds implements AutoCloseable {
     private final Map<String, Entrant> entrants = new LinkedHashMap<>();
     private final Results results = new Results();
 
-    private record Entrant(RedisServer server, RedisProcess process, RedisLoad load) {}
+    private record Entrant(RedisServer server, RedisService process, RedisLoad load) {}
+
+    /** Starts the servers of a column. */
+    interface Start {
+
+        /** Returns when they are ready. The name is for their directories and logs. */
+        RedisService start(String name) throws IOException;
+    }
 
     /** @param part the name of the part, for the progress and for directories */
     RedisRounds(RedisRun run, String part, List<RedisWorkload> workloads) {
@@ -40,11 +47,14 @@ final class RedisRounds implements AutoCloseable {
      * @param title the title of its column
      */
     void enter(String title, RedisServer server, int keys) throws IOException {
+        RedisProcess.Launch launch = (directory, port) -> server.command(run.launcher(server), directory, port);
+        enter(title, server, keys, name -> new RedisProcess(run.processes(), name, launch));
+    }
+
+    /** Does the same with servers that the caller starts. */
+    void enter(String title, RedisServer server, int keys, Start start) throws IOException {
         run.steps().say(part + ": filling " + title);
-        RedisProcess process = new RedisProcess(
-                run.processes(),
-                part + "-" + entrants.size(),
-                (directory, port) -> server.command(run.launcher(server), directory, port));
+        RedisService process = start.start(part + "-" + entrants.size());
         RedisLoad load = new RedisLoad(run.processes(), process, keys, run.bullMq());
         entrants.put(title, new Entrant(server, process, load));
         if (!Collections.disjoint(workloads, RedisWorkload.STRINGS)) {
@@ -88,7 +98,7 @@ final class RedisRounds implements AutoCloseable {
     }
 
     /** Takes a figure of each server once, and adds it to the last round. */
-    void sample(String subject, String figure, ToDoubleFunction<RedisProcess> measure) {
+    void sample(String subject, String figure, ToDoubleFunction<RedisService> measure) {
         Results.Round last = results.rounds().getLast();
         entrants.forEach(
                 (title, entrant) -> last.add(subject, title, Map.of(figure, measure.applyAsDouble(entrant.process()))));
@@ -115,12 +125,14 @@ final class RedisRounds implements AutoCloseable {
         if (Double.isNaN(median.applyAsDouble(Series.PER_SECOND))) {
             return "does not run";
         }
+        double missed = median.applyAsDouble(CacheLookups.MISS_PERCENT);
         return String.format(
                 Locale.ROOT,
-                "%,.0f (%.1f; %.1f)",
+                "%,.0f (%.1f; %.1f%s)",
                 median.applyAsDouble(Series.PER_SECOND),
                 median.applyAsDouble(Series.P99_MICROS) / 1e3,
-                median.applyAsDouble(RedisLoad.CPU_MICROS));
+                median.applyAsDouble(RedisLoad.CPU_MICROS),
+                Double.isNaN(missed) ? "" : String.format(Locale.ROOT, "; %.1f %% missed", missed));
     }
 
     /** Returns a line of the table for a figure that {@link #sample} took. */

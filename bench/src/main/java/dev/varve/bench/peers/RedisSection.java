@@ -29,8 +29,10 @@ record RedisSection(Report report, List<String> table, List<BarChart.Bar> chart)
         List<String> lines = new ArrayList<>(List.of(""));
         lines.addAll(table);
         lines.add("");
-        lines.addAll(report.targets());
-        lines.add("");
+        if (report.hasTargets()) {
+            lines.addAll(report.targets());
+            lines.add("");
+        }
         lines.addAll(report.facts());
         return lines;
     }

@@ -73,6 +73,10 @@ record RedisWorkload(
         return title.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9]+", "-");
     }
 
+    boolean isRead() {
+        return !isBullMq() && commands.stream().allMatch(command -> command.matches("[HM]?GET(ALL)? .*"));
+    }
+
     boolean isBullMq() {
         return commands.isEmpty();
     }

@@ -29,6 +29,11 @@ record Check(String title, double value, double limit) {
 
     private static final double MEMORY_DRIFT = 1.25;
 
+    private static final double BEHIND_MILLIS = 1000;
+
+    /** A whole minute fails. */
+    private static final double BEHIND_SECONDS_MAX = 59;
+
     /** Checks a soak: the number of errors, and the last third of the time in comparison with the first. */
     static List<Check> all(long errors, List<Sample> samples) {
         List<Sample> first = samples.subList(0, samples.size() / 3);
@@ -45,7 +50,25 @@ record Check(String title, double value, double limit) {
                 new Check(
                         "MiB of memory in the last third (median): 1.25 x the first",
                         median(last, SoakFigures.MEMORY_MEBIBYTES),
-                        MEMORY_DRIFT * median(first, SoakFigures.MEMORY_MEBIBYTES)));
+                        MEMORY_DRIFT * median(first, SoakFigures.MEMORY_MEBIBYTES)),
+                new Check(
+                        "seconds in a row in which the writers were over a second behind",
+                        secondsBehind(samples),
+                        BEHIND_SECONDS_MAX));
+    }
+
+    /** Each sample stands for one second of load. Those without the figure were taken during a restart. */
+    private static double secondsBehind(List<Sample> samples) {
+        int longest = 0;
+        int run = 0;
+        for (Sample sample : samples) {
+            double millis = sample.figure(SoakFigures.BEHIND_MILLIS);
+            if (!Double.isNaN(millis)) {
+                run = millis > BEHIND_MILLIS ? run + 1 : 0;
+                longest = Math.max(longest, run);
+            }
+        }
+        return longest;
     }
 
     private static Check drift(String what, String figure, List<Sample> first, List<Sample> last) {

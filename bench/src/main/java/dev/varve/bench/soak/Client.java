@@ -20,22 +20,26 @@ final class Client {
     private final Thread thread;
     private volatile boolean stopped;
 
+    /** The time at which the next or the running operation is due. */
+    private volatile long due;
+
     /**
      * Starts the client.
      *
-     * @param perSecond how often to do the work
+     * @param perSecond how often to do the work; {@link Double#POSITIVE_INFINITY} for as often as it can
+     * @param behindNanos how long ago the first operation was due
      * @param errors receives an exception, which ends the client
      */
-    Client(Runnable work, double perSecond, Recorder latencies, Consumer<String> errors) {
+    Client(Runnable work, double perSecond, long behindNanos, Recorder latencies, Consumer<String> errors) {
         this.work = work;
         this.intervalNanos = (long) (1e9 / perSecond);
         this.latencies = latencies;
         this.errors = errors;
+        this.due = System.nanoTime() - behindNanos;
         this.thread = Thread.ofPlatform().daemon().start(this::run);
     }
 
     private void run() {
-        long due = System.nanoTime();
         try {
             while (!stopped) {
                 long early = due - System.nanoTime();
@@ -44,12 +48,18 @@ final class Client {
                     continue;
                 }
                 work.run();
-                latencies.recordValue(Math.clamp(System.nanoTime() - due, 0, LATENCY_NANOS_MAX));
-                due += intervalNanos;
+                long now = System.nanoTime();
+                latencies.recordValue(Math.clamp(now - due, 0, LATENCY_NANOS_MAX));
+                due = intervalNanos == 0 ? now : due + intervalNanos;
             }
         } catch (RuntimeException e) {
             errors.accept("a client failed: " + e);
         }
+    }
+
+    /** Returns for how long the next or the running operation has been due. */
+    long behindNanos() {
+        return Math.max(0, System.nanoTime() - due);
     }
 
     /** Ends the client after its current operation. */

@@ -5,6 +5,8 @@ import dev.varve.bench.harness.Commands;
 import dev.varve.bench.harness.Machine;
 import dev.varve.bench.harness.OutputDirectory;
 import dev.varve.bench.harness.Processes;
+import dev.varve.bench.harness.Report;
+import dev.varve.bench.harness.Results;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
@@ -35,7 +37,10 @@ import picocli.CommandLine.Option;
         },
         footer = {
             "",
-            "The run passes if no answer was wrong; if in the last third the files took at most 1.5 times the live data"
+            "In the first minute, the clients write and read as fast as they can. The soak then runs at half of that"
+                    + " rate. A soak of less than four minutes takes a quarter of its time for this.",
+            "The run passes if no answer was wrong; if the writers were never over a second behind for a whole minute;"
+                    + " if in the last third the files took at most 1.5 times the live data"
                     + " and 256 MiB; and if the p99 of reads and writes at most doubled since the first third, and memory"
                     + " grew by at most a quarter."
         })
@@ -52,6 +57,12 @@ public final class SoakBench implements Callable<Integer> {
     private static final int RESTARTS = 20;
 
     private static final int RESTART_SECONDS_MIN = 10;
+
+    /** The rate of clients that work as fast as they can. */
+    private static final int UNPACED = 0;
+
+    private static final int RATE_MIN = 10;
+    private static final int PROBE_SECONDS_MAX = 60;
 
     private final Console console;
     private final List<Sample> samples = new ArrayList<>();
@@ -77,8 +88,7 @@ public final class SoakBench implements Callable<Integer> {
     @Option(
             names = "--rate",
             paramLabel = "N",
-            defaultValue = "20000",
-            description = "Operations per second, half of them writes. Default: ${DEFAULT-VALUE}.")
+            description = "Operations per second, half of them writes. Default: half of what the store can do.")
     private int rate;
 
     @Option(names = "--seed", paramLabel = "N", description = "Seed of the random numbers. Default: the time.")
@@ -99,31 +109,39 @@ public final class SoakBench implements Callable<Integer> {
     public Integer call() throws IOException {
         Commands.bounds("--minutes", minutes, 1, 100_000);
         Commands.bounds("--keys", keys, Blocks.KEYS * 100, 100_000_000);
-        Commands.bounds("--rate", rate, 10, 10_000_000);
+        if (rate != UNPACED) {
+            Commands.bounds("--rate", rate, RATE_MIN, 10_000_000);
+        }
         // All blocks are complete, and each writer has the same number.
         keys -= keys % (Blocks.KEYS * 2);
         Processes processes = Processes.below(output.path("soak"));
         Map<String, String> facts = Machine.describe(processes.directory());
         facts.put("Java", Runtime.version().toString());
+        try (Model model = Model.open(processes.directory().resolve("model"), SoakProcess.records(keys), keys)) {
+            run(processes, model, facts);
+        }
         facts.put(
                 "soak",
                 "%d minutes, %,d keys, %,d operations a second, heap of %d MiB, seed %d"
                         .formatted(minutes, keys, rate, HEAP_MEBIBYTES, seed));
-        try (Model model = Model.open(processes.directory().resolve("model"), SoakProcess.records(keys), keys)) {
-            run(processes, model);
-        }
         SoakReport report = new SoakReport(facts, samples, events, kept(), Check.all(errorCount.get(), samples));
         output.publish(console, "soak", report.markdown(), report.json(), report.charts());
         return report.holds() ? ExitCode.OK : ExitCode.FAILED;
     }
 
-    private void run(Processes processes, Model model) throws IOException {
+    private void run(Processes processes, Model model, Map<String, String> facts) throws IOException {
         SplittableRandom random = new SplittableRandom(seed);
         Path store = Files.createDirectory(processes.directory().resolve("store"));
         begin = System.nanoTime();
         try (Progress progress = Progress.start(console, "soaking", minutes * 60L, " s", 1)) {
+            if (rate == UNPACED) {
+                double most = probe(processes, random, progress);
+                rate = (int) Math.max(RATE_MIN, most / 2);
+                facts.put("the store's rate", Report.count(most) + " operations a second");
+                progress.say("the store's rate is " + Report.count(most) + " operations a second; going on at half");
+            }
             SoakChild child = start(processes, random);
-            double restart = pause(random);
+            double restart = seconds() + pause(random);
             int nextMinute = 0;
             while (seconds() < minutes * 60) {
                 LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(1));
@@ -134,9 +152,7 @@ public final class SoakBench implements Callable<Integer> {
                 if (!console.terminal() && seconds() >= 60.0 * nextMinute) {
                     progress.say("minute " + nextMinute++ + " of " + minutes + ": " + state);
                 }
-                if (!child.isAlive()) {
-                    throw new Failure("the process of the store ended: " + child.tail());
-                }
+                requireAlive(child);
                 if (seconds() > restart) {
                     child = restart(processes, child, random, progress);
                     restart = seconds() + pause(random);
@@ -146,6 +162,37 @@ public final class SoakBench implements Callable<Integer> {
             child.order(SoakProcess.STOP);
             child.end();
         }
+    }
+
+    /** Runs unpaced clients, kills their process, and returns the median of their operations in each second. */
+    private double probe(Processes processes, SplittableRandom random, Progress progress) {
+        progress.message("finds the store's rate");
+        SoakChild child = start(processes, random);
+        double[] writes = new double[Math.min(PROBE_SECONDS_MAX, minutes * 60 / 4)];
+        for (int second = 0; second < writes.length; second++) {
+            LockSupport.parkNanos(TimeUnit.SECONDS.toNanos(1));
+            requireAlive(child);
+            writes[second] = child.lastSecond().getOrDefault(SoakFigures.WRITES_PER_SECOND, 0.0);
+            progress.step(1);
+        }
+        child.kill();
+        return 2 * Results.median(writes);
+    }
+
+    private static void requireAlive(SoakChild child) {
+        if (!child.isAlive()) {
+            throw new Failure("the process of the store ended: " + child.tail());
+        }
+    }
+
+    /** Returns the backlog of the writers in the last sample that has it. */
+    private long behindNanos() {
+        return samples.reversed().stream()
+                .mapToDouble(sample -> sample.figure(SoakFigures.BEHIND_MILLIS))
+                .filter(millis -> !Double.isNaN(millis))
+                .mapToLong(millis -> (long) (millis * 1e6))
+                .findFirst()
+                .orElse(0);
     }
 
     private SoakChild start(Processes processes, SplittableRandom random) {
@@ -165,6 +212,7 @@ public final class SoakBench implements Callable<Integer> {
                 "--model=" + directory.resolve("model"),
                 "--keys=" + keys,
                 "--rate=" + rate,
+                "--behind-nanos=" + behindNanos(),
                 "--seed=" + random.nextLong());
         return new SoakChild(processes, command, this::failed);
     }

@@ -11,6 +11,7 @@ final class SoakFigures {
     static final String WRITE_P50_MICROS = "writeP50Micros";
     static final String WRITE_P99_MICROS = "writeP99Micros";
     static final String WRITE_P999_MICROS = "writeP999Micros";
+    static final String BEHIND_MILLIS = "writersBehindMillis";
     static final String FLUSH_DELAY_MILLIS = "flushDelayMillis";
     static final String MERGE_DELAY_MILLIS = "mergeDelayMillis";
     static final String SPACE_DELAY_MILLIS = "spaceDelayMillis";

@@ -62,8 +62,13 @@ public final class SoakProcess implements Callable<Integer> {
     @Option(names = "--keys", required = true)
     private int keys;
 
+    /** Operations a second; 0 for as many as possible. */
     @Option(names = "--rate", required = true)
     private double rate;
+
+    /** The backlog of the writers. A restart keeps it, or restarts would hide a store that is too slow. */
+    @Option(names = "--behind-nanos", required = true)
+    private long behindNanos;
 
     @Option(names = "--seed", required = true)
     private long seed;
@@ -97,10 +102,15 @@ public final class SoakProcess implements Callable<Integer> {
                 try (SoakSession session =
                         new SoakSession(directory, records, model, SoakProcess::error, random.split())) {
                     tell(OPENED, Map.of("seconds", (System.nanoTime() - begin) / 1e9));
-                    session.start(rate / 2, reads, writes, random);
+                    if (rate == 0) {
+                        session.startUnpaced(writes, random);
+                    } else {
+                        session.start(rate / 2, behindNanos, reads, writes, random);
+                    }
                     setRunning(session);
                     boolean opensAgain = REOPEN.equals(orders.readLine());
                     setRunning(null);
+                    behindNanos = session.behindNanos();
                     if (!opensAgain) {
                         session.finish();
                         tell(DONE, Map.of());
@@ -149,7 +159,12 @@ public final class SoakProcess implements Callable<Integer> {
     }
 
     private synchronized Map<String, Double> delays() {
-        return running == null ? Map.of() : running.delays();
+        if (running == null) {
+            return Map.of();
+        }
+        Map<String, Double> figures = new LinkedHashMap<>(running.delays());
+        figures.put(SoakFigures.BEHIND_MILLIS, running.behindNanos() / 1e6);
+        return figures;
     }
 
     /** Returns NaN for a second without operations. */

@@ -26,7 +26,8 @@ final class SoakSession implements AutoCloseable {
     private final Records records;
     private final Model model;
     private final Consumer<String> errors;
-    private final List<Client> clients = new ArrayList<>();
+    private final List<Client> writers = new ArrayList<>();
+    private final List<Client> readers = new ArrayList<>();
     private StoreStats lastStats;
 
     /**
@@ -47,15 +48,34 @@ final class SoakSession implements AutoCloseable {
     /**
      * Starts the clients that write and read, each with the given total rate.
      *
+     * @param behindNanos the backlog of the writers at the end of the previous session
      * @param reads records the latencies of reads
      * @param writes records the latencies of writes
      */
-    void start(double perSecond, Recorder reads, Recorder writes, SplittableRandom random) {
+    void start(double perSecond, long behindNanos, Recorder reads, Recorder writes, SplittableRandom random) {
         for (int number = 0; number < CLIENTS; number++) {
             Runnable writing = writing(number, random.split());
-            clients.add(new Client(writing, perSecond / CLIENTS, writes, errors));
-            clients.add(new Client(reading(random.split()), perSecond / CLIENTS, reads, errors));
+            writers.add(new Client(writing, perSecond / CLIENTS, behindNanos, writes, errors));
+            readers.add(new Client(reading(random.split()), perSecond / CLIENTS, 0, reads, errors));
         }
+    }
+
+    /** Starts clients that write as fast as they can. Each reads once after each write, so the mix is the usual one. */
+    void startUnpaced(Recorder writes, SplittableRandom random) {
+        for (int number = 0; number < CLIENTS; number++) {
+            Runnable writing = writing(number, random.split());
+            Runnable reading = reading(random.split());
+            Runnable both = () -> {
+                writing.run();
+                reading.run();
+            };
+            writers.add(new Client(both, Double.POSITIVE_INFINITY, 0, writes, errors));
+        }
+    }
+
+    /** Returns the backlog of the writer that is furthest behind. */
+    long behindNanos() {
+        return writers.stream().mapToLong(Client::behindNanos).max().orElse(0);
     }
 
     /** Returns the work of a writer. Each block belongs to one writer. */
@@ -89,8 +109,10 @@ final class SoakSession implements AutoCloseable {
     }
 
     private void stop() {
-        clients.forEach(Client::stop);
-        clients.clear();
+        for (List<Client> clients : List.of(writers, readers)) {
+            clients.forEach(Client::stop);
+            clients.clear();
+        }
     }
 
     /** Stops the clients, compacts the store, and reads it completely. */

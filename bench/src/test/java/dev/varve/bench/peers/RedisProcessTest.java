@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -18,7 +19,7 @@ class RedisProcessTest {
         try (BufferedReader output = server.inputReader()) {
             assertThat(output.readLine()).isEqualTo("forked");
 
-            RedisProcess.awaitIdle(server);
+            RedisService.awaitIdle(List.of(server));
 
             assertThat(directory.resolve("rewritten")).exists();
         } finally {

@@ -40,22 +40,43 @@ class CheckTest {
 
     @Test
     void oneErrorIsTooMany() {
-        assertThat(holds(1, samples(1700, 1700))).containsExactly(false, true, true, true, true);
+        assertThat(holds(1, samples(1700, 1700))).containsExactly(false, true, true, true, true, true);
     }
 
     @Test
     void spaceIsJudgedByTheLastThird() {
-        assertThat(holds(0, samples(1757, 1700))).containsExactly(true, false, true, true, true);
+        assertThat(holds(0, samples(1757, 1700))).containsExactly(true, false, true, true, true, true);
     }
 
     @Test
     void latenciesThatRiseAreSeen() {
-        assertThat(holds(0, samples(1700, 1801))).containsExactly(true, true, false, true, true);
+        assertThat(holds(0, samples(1700, 1801))).containsExactly(true, true, false, true, true, true);
+    }
+
+    /** Returns whether the last check holds for some stretches of seconds. Each has a length and a backlog in ms. */
+    private static boolean keepsUp(double... stretches) {
+        List<Sample> samples = new ArrayList<>();
+        for (int i = 0; i < stretches.length; i += 2) {
+            for (int second = 0; second < stretches[i]; second++) {
+                samples.add(new Sample(samples.size(), Map.of(SoakFigures.BEHIND_MILLIS, stretches[i + 1])));
+            }
+        }
+        return holds(0, samples).getLast();
+    }
+
+    @Test
+    void writersMustNotBeASecondBehindForAWholeMinute() {
+        assertThat(keepsUp(600, 1000)).isTrue();
+        assertThat(keepsUp(59, 5000, 1, 900, 59, 5000)).isTrue();
+        assertThat(keepsUp(10, 0, 60, 1001, 10, 0)).isFalse();
+        assertThat(keepsUp(30, 5000, 2, Double.NaN, 30, 5000))
+                .as("across a restart")
+                .isFalse();
     }
 
     @Test
     void whatWasNotMeasuredDoesNotHold() {
-        assertThat(holds(0, List.of())).containsExactly(true, false, false, false, false);
+        assertThat(holds(0, List.of())).containsExactly(true, false, false, false, false, true);
     }
 
     @Test

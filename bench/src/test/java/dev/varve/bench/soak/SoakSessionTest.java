@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.HdrHistogram.Recorder;
 import org.junit.jupiter.api.AfterEach;
@@ -122,7 +123,7 @@ class SoakSessionTest {
         Recorder reads = new Recorder(3);
         Recorder writes = new Recorder(3);
         try (SoakSession session = new SoakSession(directory.resolve("store"), records, model, errors::add, random)) {
-            session.start(20_000, reads, writes, random);
+            session.start(20_000, 0, reads, writes, random);
             long done = 0;
             while (done < 5000) {
                 done += writes.getIntervalHistogram().getTotalCount();
@@ -139,6 +140,30 @@ class SoakSessionTest {
         assertThat(errors).isEmpty();
         assertThat(reads.getIntervalHistogram().getTotalCount()).isPositive();
         assertThat(model.liveBytes()).isPositive();
+    }
+
+    @Test
+    void writersKeepTheBacklogOfThePreviousSession() {
+        long day = TimeUnit.DAYS.toNanos(1);
+        try (SoakSession session = new SoakSession(directory.resolve("store"), records, model, errors::add, random)) {
+            session.start(20_000, day, new Recorder(3), new Recorder(3), random);
+            assertThat(session.behindNanos()).isGreaterThan(day / 2);
+        }
+    }
+
+    @Test
+    void unpacedClientsFindNothingWrong() {
+        Recorder writes = new Recorder(3);
+        try (SoakSession session = new SoakSession(directory.resolve("store"), records, model, errors::add, random)) {
+            session.startUnpaced(writes, random);
+            for (long done = 0;
+                    done < 500;
+                    done += writes.getIntervalHistogram().getTotalCount()) {
+                Thread.onSpinWait();
+            }
+            session.finish();
+        }
+        assertThat(errors).isEmpty();
     }
 
     @Test

@@ -1,0 +1,44 @@
+package dev.varve.bench.peers;
+
+import dev.varve.bench.harness.Processes;
+import dev.varve.bench.harness.ServerStarter;
+import java.util.Map;
+import java.util.regex.Pattern;
+
+/** The lookups that the cache of hot keys has answered and missed since a Varve server started. */
+record CacheLookups(double hits, double misses) {
+
+    /** The percentage of a workload's lookups that the cache of hot keys did not answer. */
+    static final String MISS_PERCENT = "cacheMissPercent";
+
+    /** Reads the metrics of a server. A peer has no lookups. */
+    static CacheLookups of(Processes processes, RedisService service) {
+        String http = service.http();
+        if (http == null) {
+            return new CacheLookups(0, 0);
+        }
+        try (ServerStarter client = new ServerStarter(processes)) {
+            return parse(client.get("http://" + http + "/metrics").body());
+        }
+    }
+
+    static CacheLookups parse(String metrics) {
+        return new CacheLookups(
+                sum(metrics, "varve_key_cache_hits_total"), sum(metrics, "varve_key_cache_misses_total"));
+    }
+
+    private static double sum(String metrics, String name) {
+        return Pattern.compile("(?m)^" + name + "(?:\\{.*\\})? (\\S+)$")
+                .matcher(metrics)
+                .results()
+                .mapToDouble(found -> Double.parseDouble(found.group(1)))
+                .sum();
+    }
+
+    /** Returns the figure {@link #MISS_PERCENT} of the lookups since an earlier moment, if there were any. */
+    Map<String, Double> since(CacheLookups earlier) {
+        double missed = misses - earlier.misses;
+        double all = missed + hits - earlier.hits;
+        return all > 0 ? Map.of(MISS_PERCENT, 100 * missed / all) : Map.of();
+    }
+}
