@@ -175,6 +175,10 @@ class RedisBackupsTest extends RedisFixture {
         for (String source : List.of("snapshot.zip", "snapshot.tar")) {
             gives("Turku", at(source));
         }
+        sh("mkdir archives; cp snapshot.zip archives");
+        isRefused(at("archives"), "name the archives themselves", "add --format dir");
+        gives("Turku", at("archives/snapshot.zip"));
+        run(OK, "import", at("archives"), "--format", "dir");
         for (String source : List.of("log", "log.zip", "log.tar", "log/my shop.log.manifest")) {
             gives("Oulu", at(source));
         }
@@ -224,6 +228,15 @@ class RedisBackupsTest extends RedisFixture {
         gives("Oulu", base, increment, at("data/appendonlydir/appendonly.aof.manifest"));
         sh("rm data/appendonlydir/*.manifest");
         isRefused(at("data/appendonlydir"), "whose manifest is missing");
+    }
+
+    @Test
+    void aLogThatACrashHasCutIsMendedByTheToolOfRedis() throws Exception {
+        copyDataDirectory();
+        sh("mv data/appendonlydir log; printf '*3\\r\\n$3\\r\\nSE' >> log/appendonly.aof.2.incr.aof");
+        isRefused(at("log"), "is truncated", "redis-check-aof --fix");
+        sh("echo y | redis-check-aof --fix log/appendonly.aof.2.incr.aof");
+        gives("Oulu", at("log"));
     }
 
     @Test

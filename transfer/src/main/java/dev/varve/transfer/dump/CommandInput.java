@@ -30,7 +30,10 @@ public final class CommandInput {
      * @throws EOFException if the input ends within a command
      */
     public static byte @Nullable [][] read(CountedInput in) throws IOException {
-        while (in.peek() == '#' || in.peek() == '\n') {
+        while (in.peek() == '#' || in.peek() == '\n' || in.peek() == '\r') {
+            if (in.peek() == '\r') {
+                require(next(in) == '\r' && in.peek() == '\n');
+            }
             while (next(in) != '\n') {
                 // The line is skipped.
             }

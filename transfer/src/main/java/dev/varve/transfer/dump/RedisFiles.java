@@ -1,5 +1,7 @@
 package dev.varve.transfer.dump;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.varve.redis.rdb.RdbFile;
 import dev.varve.transfer.InvalidOptionException;
 import dev.varve.transfer.TransferException;
@@ -74,7 +76,14 @@ public final class RedisFiles {
             return among(all, chosen, paths.size() == 1 ? plainFormat : null);
         } else if (paths.size() > 1) {
             throw new InvalidOptionException("Several sources must be files of Redis. Import others one at a time.");
-        } else if (chosen != null) {
+        }
+        for (Found found : all) {
+            if (Role.looksLikeBackup(found.file.head())) {
+                throw new TransferException(found.file + " is an archive with files of Redis. For their keys, name the"
+                        + " archives themselves, each as a file." + asValues(plainFormat));
+            }
+        }
+        if (chosen != null) {
             throw new TransferException(paths.getFirst() + " has no file of Redis. Leave out --format.");
         } else if (plainFormat == null) {
             throw new TransferException(paths.getFirst() + " is a tar file without files of Redis. Unpack it, and"
@@ -162,20 +171,22 @@ public final class RedisFiles {
         String stem = Unpacked.withoutSuffix(manifest.name()).replaceFirst("(?i)\\.manifest$", "");
         return other.file.folder().equals(manifest.folder())
                 && ((other.role != Role.SNAPSHOT && other.role != Role.LOG)
-                        || other.file.name().startsWith(stem));
+                        || other.file.name().startsWith(stem)
+                        || new String(manifest.head(), UTF_8)
+                                .contains(" " + Unpacked.withoutSuffix(other.file.name()) + " "));
     }
 
     private static void requireOneMeaning(
             List<Found> snapshots, List<Found> logs, List<Found> parts, List<Found> others, @Nullable String plain)
             throws IOException {
-        String asValues = plain == null ? "" : " To store each file as a value, add --format " + plain + ".";
+        String asValues = asValues(plain);
         if (!parts.isEmpty()) {
             DumpFile.open(parts.getFirst().file, _ -> {}).close(); // An unknown compression also hides the manifest.
             List<Found> increments = those(parts, Role.INCREMENT::equals);
             throw increments.isEmpty()
                     ? incomplete(parts.getFirst())
                     : new TransferException(increments.getFirst().file + " is a part of a log whose manifest is"
-                            + " missing. Copy the whole directory of the log." + asValues);
+                            + " missing or empty. Copy the whole directory of the log." + asValues);
         } else if (!snapshots.isEmpty() && !logs.isEmpty()) {
             throw new TransferException("The source has both a snapshot of Redis, " + snapshots.getFirst().file
                     + ", and a log, " + logs.getFirst().file + ". If Redis ran with 'appendonly yes', the log is"
@@ -186,6 +197,10 @@ public final class RedisFiles {
                     + others.getFirst().file + ". For the keys of Redis, add --format "
                     + (logs.isEmpty() ? "rdb" : "aof") + "." + asValues);
         }
+    }
+
+    private static String asValues(@Nullable String plainFormat) {
+        return plainFormat == null ? "" : " To store each file as a value, add --format " + plainFormat + ".";
     }
 
     private static RedisFiles ofLog(List<Found> logs, List<StoredFile> all) throws IOException {

@@ -5,6 +5,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import dev.varve.redis.rdb.RdbException;
 import dev.varve.redis.rdb.RdbFile;
 import dev.varve.transfer.files.StoredFile;
+import dev.varve.transfer.files.TarFile;
+import dev.varve.transfer.files.ZipSource;
 import dev.varve.transfer.text.Unpacked;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -43,6 +45,13 @@ enum Role {
     static boolean isSuggestedBy(String path) {
         String name = Unpacked.nameOf(path);
         return name.contains(".rdb") || name.contains(".aof") || name.endsWith(".manifest");
+    }
+
+    /** Returns whether these are the first bytes of an archive, and have a name that Redis gives its files. */
+    static boolean looksLikeBackup(byte[] head) {
+        String text = new String(head, ISO_8859_1);
+        return (TarFile.begins(head) || ZipSource.begins(head))
+                && (text.contains(".rdb") || text.contains("appendonly"));
     }
 
     /** Recognizes a file that was found beside others. */
