@@ -18,6 +18,7 @@ import dev.varve.transfer.redis.RedisFunctions;
 import java.io.IOException;
 import java.io.StringWriter;
 import java.io.UncheckedIOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
@@ -27,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.ObjectWriteContext;
@@ -46,6 +48,9 @@ final class Verification {
     private final Set<String> problems = new LinkedHashSet<>();
 
     private final List<String> notes = new ArrayList<>();
+
+    /** Whether the keys differ only in the times of their deadlines. Writers are then an unlikely cause. */
+    private boolean isOnlyShifted;
 
     Verification(MoveContext move) {
         this.move = move;
@@ -75,10 +80,25 @@ final class Verification {
             }
             if (!counts.isEmpty() && move.moves().hasUnfinishedIn(move.scope().ranges(false))) {
                 notes.add("An import with --follow has not ended. Until it has, deadlines in Varve are postponed.");
+            } else if (comparison.shifted() > 0 && comparison.shifted() == different()) {
+                isOnlyShifted = true;
+                notes.add(aboutShift(comparison.shiftMax()));
             }
             print(comparison.compared());
         }
         return isEqual() ? ExitCode.OK : ExitCode.FAILED;
+    }
+
+    /** Each run measures a little differently, so the advised tolerance has the present one as a margin. */
+    private String aboutShift(Duration shift) {
+        long seconds = shift.plus(move.options().tolerance()).toSeconds() + 1;
+        return "Only the times of deadlines differ, by up to " + Wording.elapsed(TimeUnit.NANOSECONDS.convert(shift))
+                + ". After --follow from a Redis before 7.0, they are late by its lag. Otherwise programs renew them,"
+                + " or the clocks differ. To accept that, use --tolerance " + seconds + "s.";
+    }
+
+    private long different() {
+        return counts.values().stream().mapToLong(count -> count).sum();
     }
 
     private void read(Source source, Comparison comparison) throws IOException {
@@ -161,7 +181,7 @@ final class Verification {
 
     private List<String> lines(long compared) {
         List<String> lines = new ArrayList<>();
-        long different = counts.values().stream().mapToLong(count -> count).sum();
+        long different = different();
         first.stream()
                 .limit(TABLE_KEYS_MAX)
                 .forEach(each ->
@@ -180,6 +200,8 @@ final class Verification {
                     + counts.entrySet().stream()
                             .map(count -> count.getKey().text() + ": " + count.getValue())
                             .collect(Collectors.joining(", ", " (", ").")));
+        }
+        if (different > 0 && !isOnlyShifted) {
             lines.add(
                     move.varve().isRestricted()
                             ? "A key that this user may not read counts as missing. Use --match, or another user."

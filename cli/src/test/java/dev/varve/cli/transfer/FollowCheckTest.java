@@ -6,6 +6,7 @@ import dev.varve.cli.ExitCode;
 import dev.varve.transfer.redis.RedisAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -73,6 +74,23 @@ class FollowCheckTest extends AdviceFixture {
         assertThat(check(source)).contains("warning version");
         works("import " + source);
         assertThat(stored()).containsOnlyKeys("a");
+    }
+
+    @Test
+    void aKeyFromAClusterStopsOnlyTheMoveOfSeveralMasters() throws Exception {
+        List<RedisAddress> masters = startCluster();
+        RedisAddress single = startRedis(NO_DELAY);
+        send(masters.getFirst(), "CONFIG SET " + NO_DELAY, "MSET {b}1 1 {b}2 2");
+        send(masters.getLast(), "CONFIG SET " + NO_DELAY);
+        Import moving = new Import(as("", single)).following();
+        send(masters.getFirst(), "MIGRATE 127.0.0.1 " + single.port() + " {b}1 0 30000 AUTH s3cret");
+        moving.finish();
+        assertThat(stored()).containsOnlyKeys("{b}1");
+
+        Import ofCluster = new Import(as("", masters.getFirst()), "--prefix", "cluster/").following();
+        send(masters.getLast(), "CLUSTER SETSLOT 3300 IMPORTING " + call(masters.getFirst(), "CLUSTER MYID"));
+        send(masters.getFirst(), "MIGRATE 127.0.0.1 " + masters.getLast().port() + " {b}2 0 30000 AUTH s3cret");
+        assertThat(ofCluster.ends(ExitCode.FAILED)).contains("until the resharding is complete");
     }
 
     @Test
@@ -165,13 +183,13 @@ class FollowCheckTest extends AdviceFixture {
         shell.environment.put("REDISCLI_AUTH", "s3cret");
         assertThat(check(as("", redis) + " --all-databases")).contains("error database");
         String far = advised("the address (\\S+)\\.");
-        String[] prefix = words(advised("'(--prefix [^']*)'"));
+        String prefix = advised("'(--prefix [^']*)'");
         new Import(as("", redis), "--all-databases").ends(ExitCode.FAILED);
 
-        fails("import " + as("", redis) + " --follow");
+        fails("import " + as("", redis) + "/0 --follow");
         shell.run(words(advised("\"varve (import [^\"]*)\"")));
-        Import first = new Import(as("", redis), "--mirror", "--yes").following();
-        new Import(far, prefix).following().finish();
+        Import first = new Import(as("", redis) + "/0", words("--mirror --yes --replace-live-data")).following();
+        new Import(far, words(prefix + " --replace-live-data")).following().finish();
         first.finish();
         assertThat(stored()).containsOnlyKeys("near", "@redis-db/15/far");
     }

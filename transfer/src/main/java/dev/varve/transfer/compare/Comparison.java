@@ -36,6 +36,8 @@ public final class Comparison implements AutoCloseable {
     private boolean hasUnusualKeys;
     private long compared;
     private long expired;
+    private long shifted;
+    private long shiftMillisMax;
 
     private Comparison(RedisScope scope, Path directory, InstantSource clock, @Nullable Duration tolerance) {
         this.scope = scope;
@@ -151,9 +153,14 @@ public final class Comparison implements AutoCloseable {
                 return new Difference(Kind.VALUE, key, "the fields that expire have other names, values or deadlines");
             }
         }
-        return Math.abs(redis.deadline() - varve.deadline()) <= toleranceMillis
-                ? null
-                : new Difference(Kind.DEADLINE, key, "it expires " + sides(timeLeft(redis), timeLeft(varve)));
+        long shiftMillis = Math.abs(redis.deadline() - varve.deadline());
+        if (shiftMillis <= toleranceMillis) {
+            return null;
+        } else if (redis.deadline() != NEVER && varve.deadline() != NEVER) {
+            shifted++;
+            shiftMillisMax = Math.max(shiftMillisMax, shiftMillis);
+        }
+        return new Difference(Kind.DEADLINE, key, "it expires " + sides(timeLeft(redis), timeLeft(varve)));
     }
 
     private static String sizes(KeySummary redis, KeySummary varve) {
@@ -183,6 +190,16 @@ public final class Comparison implements AutoCloseable {
 
     private static String sides(String redis, String varve) {
         return redis + " in Redis, " + varve + " in Varve";
+    }
+
+    /** Returns how many keys differ only in the time at which they expire. */
+    public long shifted() {
+        return shifted;
+    }
+
+    /** Returns the largest difference between the two deadlines of such a key. */
+    public Duration shiftMax() {
+        return Duration.ofMillis(shiftMillisMax);
     }
 
     /** Returns how many keys either side has. */

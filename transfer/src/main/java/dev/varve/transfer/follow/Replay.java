@@ -211,6 +211,10 @@ final class Replay implements AutoCloseable {
     private void add(byte[][] command) {
         List<Step> steps;
         try {
+            if (!slots.equals(Slots.ALL) && Rewriter.upper(command[0]).equals("RESTORE-ASKING")) {
+                throw new TransferException("The Redis Cluster moves slots, so two masters report the same keys. Wait"
+                        + " until the resharding is complete.");
+            }
             steps = rewriter.steps(command, database);
         } catch (TransferException e) {
             flush();

@@ -106,14 +106,12 @@ final class Rewriter {
                         of("HPEXPIREAT", words.get(1), far(unit(name), words, 2)),
                         withListLast(words, 3, "FIELDS", 1),
                         3));
-            case "RESTORE" -> restore(words);
+            case "RESTORE", "RESTORE-ASKING" -> restore(words);
             case "XADD", "XTRIM" -> List.of(withExactTrim(words));
-            case "RESTORE-ASKING" ->
-                throw new TransferException("The Redis Cluster moves slots, so two masters report the same keys. Wait"
-                        + " until the resharding is complete.");
             case "EVAL", "EVALSHA" ->
-                throw new TransferException("This Redis replicates a script, and not its effects. Send it 'CONFIG SET"
-                        + " lua-replicate-commands yes', or import without --follow.");
+                throw new TransferException("This Redis replicates a script, and not its effects. Import without"
+                        + " --follow. Or send Redis 6 'CONFIG SET lua-replicate-commands yes', and copy again with"
+                        + " --restart.");
             default -> List.of(words);
         };
     }

@@ -92,7 +92,6 @@ class RewriterTest {
     @CsvSource(delimiter = '|', textBlock = """
             0 | json.set a $ 1 | does not have the command JSON.SET
             0 | eval return 0 | lua-replicate-commands
-            0 | restore-asking a 0 x | resharding
             0 | set a | unknown form
             0 | expire a soon | unknown form
             0 | hset a f | unknown form
