@@ -5,6 +5,7 @@ import static java.util.Map.entry;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.ExitCode;
+import dev.varve.cli.Shell;
 import dev.varve.protocol.FindingsReport;
 import dev.varve.testkit.MissingTool;
 import dev.varve.transfer.redis.RedisAddress;
@@ -18,6 +19,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
@@ -30,6 +32,7 @@ abstract class AdviceFixture extends FollowFixture {
     private static final Pattern WORD = Pattern.compile("'([^']*)'|\"([^\"]*)\"|(\\S+)");
 
     private final List<ServerSocket> mocks = new ArrayList<>();
+    private final List<Process> processes = new ArrayList<>();
 
     @BeforeEach
     void setVariables() {
@@ -38,7 +41,10 @@ abstract class AdviceFixture extends FollowFixture {
     }
 
     @AfterEach
-    void closeMocks() throws IOException {
+    void endMocksAndProcesses() throws Exception {
+        for (Process process : processes) {
+            process.destroyForcibly().waitFor();
+        }
         for (ServerSocket mock : mocks) {
             mock.close();
         }
@@ -71,6 +77,13 @@ abstract class AdviceFixture extends FollowFixture {
 
     void fails(String line) {
         assertThat(shell.run(words(line))).as(() -> line + ": " + said()).isIn(ExitCode.FAILED, ExitCode.USAGE);
+    }
+
+    /** Runs a line that fails, and then its corrected form. */
+    void corrected(String line, String wrong, String right) {
+        assertThat(line).contains(wrong);
+        fails(line);
+        works(line.replace(wrong, right));
     }
 
     /** Runs a line that fails, and then the same line with more options. */
@@ -118,6 +131,43 @@ abstract class AdviceFixture extends FollowFixture {
             Assumptions.abort(MissingTool.skip(words(line)[0] + " is not installed: " + e.getMessage()));
         }
         return new String(Files.readAllBytes(output), UTF_8);
+    }
+
+    /** Starts the program in a process of its own. {@link #awaitOutput} reads what it prints. */
+    Process launch(String line) throws IOException {
+        List<String> command = new ArrayList<>(List.of(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-Xmx512m",
+                "-XX:TieredStopAtLevel=1",
+                "--enable-native-access=ALL-UNNAMED",
+                "-Dvarve.warm-up=false",
+                "-cp",
+                System.getProperty("java.class.path"),
+                "dev.varve.cli.Main"));
+        command.addAll(List.of(words(line)));
+        return start(command);
+    }
+
+    /** Starts a process that ends with the test. */
+    Process start(List<String> command) throws IOException {
+        Process process = new ProcessBuilder(command)
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolve("process.log").toFile())
+                .start();
+        processes.add(process);
+        return process;
+    }
+
+    void awaitOutput(Process process, String wanted) throws Exception {
+        for (long end = System.nanoTime() + 4 * TIMEOUT.toNanos(); ; TimeUnit.MILLISECONDS.sleep(20)) {
+            boolean isInTime = process.isAlive() && System.nanoTime() < end;
+            String output = new String(Files.readAllBytes(directory.resolve("process.log")), UTF_8);
+            if (output.contains(wanted)) {
+                Shell.observer.accept(output);
+                return;
+            }
+            assertThat(isInTime).as(output).isTrue();
+        }
     }
 
     /** Starts a server that {@linkplain #answer answers} as no Redis of the tests would, and returns its address. */

@@ -4,10 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.testkit.network.FreePort;
 import dev.varve.transfer.redis.RedisAddress;
+import dev.varve.transfer.redis.RedisConnection;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -59,6 +62,38 @@ class ConnectionAdviceTest extends AdviceFixture {
         assertThat(stored()).containsOnlyKeys("city");
         works("import " + source + " --tls-ca ./own.crt --verify " + name);
         worksOnlyWith("export " + source + " --tls-ca ./own.crt --overwrite", name);
+    }
+
+    @Test
+    @Follows({
+        "from the address or from REDISCLI_AUTH. If the two differ, name the master itself",
+        "'SENTINEL masters' lists the names"
+    })
+    void sentinelsLeadToTheirMaster() throws Exception {
+        RedisAddress master = startRedis();
+        send(master, "SET city Turku");
+        int port = FreePort.find();
+        Path settings = write("sentinel.conf", """
+                port %d
+                bind 127.0.0.1
+                requirepass s3cret
+                sentinel monitor shop 127.0.0.1 %d 1
+                sentinel auth-pass shop s3cret
+                """.formatted(port, master.port()));
+        start(List.of("redis-server", settings.toString(), "--sentinel"));
+        RedisAddress sentinel = RedisAddress.parse("redis://127.0.0.1:" + port, "s3cret");
+        connect(sentinel).close();
+
+        String line = "import redis+sentinel://127.0.0.1:" + port + "/";
+        fails(line + "mymaster");
+        shell.environment.put("REDISCLI_AUTH", "s3cret");
+        fails(line + "mymaster");
+        try (RedisConnection redis = connect(sentinel)) {
+            assertThat(reply(redis, advised("'(SENTINEL [^']*)'"))).contains("shop");
+        }
+        works(line + "shop");
+        works("import redis://127.0.0.1:" + master.port());
+        assertThat(stored()).containsOnlyKeys("city");
     }
 
     @Test

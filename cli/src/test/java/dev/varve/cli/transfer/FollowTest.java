@@ -219,6 +219,7 @@ class FollowTest extends FollowFixture {
 
     @Test
     @Timeout(300)
+    @Follows({"with --restart"})
     void aQuotaThatEvictsTheKeysOfAMoveStopsIt() throws Exception {
         RedisAddress redis = startRedis(NO_DELAY);
         String source = as("", redis);

@@ -40,6 +40,10 @@ class LibraryImportTest extends FollowFixture {
     }
 
     @Test
+    @Follows({
+        "Correct its Lua code in Redis, or delete it there with FUNCTION DELETE.",
+        "Correct such a library in the source, or delete it there with FUNCTION DELETE."
+    })
     void aCopyNamesEachAndLoadsTheOthers() throws Exception {
         List<String> sources = List.of(
                 address,

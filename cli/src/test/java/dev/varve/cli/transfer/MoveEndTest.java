@@ -75,6 +75,9 @@ class MoveEndTest extends FollowFixture {
 
     /** The snapshot resets the count of changes. */
     @Test
+    @Follows({
+        "copy again with --restart --mirror --yes --replace-live-data. To keep the data as they are, add --finish."
+    })
     void aWriteDuringTheLastStepFailsEachRepetitionUntilTheUserDecides() throws Exception {
         RedisAddress redis = startRedis(NO_DELAY, "user copier on >s3cret +psync +replconf +info +ping");
         String source = as("copier", redis);
@@ -97,6 +100,7 @@ class MoveEndTest extends FollowFixture {
     }
 
     @Test
+    @Follows({"To delete them, add --allow-empty-source."})
     void aSourceThatHasLostItsKeysDeletesNoCopy() throws Exception {
         RedisAddress redis = startRedis(NO_DELAY, "enable-debug-command yes");
         send(redis, "MSET a 1 b 2 c 3");
@@ -130,6 +134,7 @@ class MoveEndTest extends FollowFixture {
     }
 
     @Test
+    @Follows({"To delete the keys, add --allow-empty-source."})
     void anEmptySourceMirrorsOnlyWithItsOwnConfirmation() throws Exception {
         RedisAddress redis = startRedis(NO_DELAY);
         send(varve(), "SET a 1");
@@ -143,6 +148,7 @@ class MoveEndTest extends FollowFixture {
     }
 
     @Test
+    @Follows({"add ... --replace-live-data. Or choose an unused --prefix."})
     void noImportReplacesTheLiveDataOfAFinishedMove() throws Exception {
         RedisAddress redis = startRedis(NO_DELAY);
         String source = as("", redis);
@@ -171,6 +177,7 @@ class MoveEndTest extends FollowFixture {
     }
 
     @Test
+    @Follows({"End that import with Ctrl-C, or repeat it with --finish."})
     void anUnfinishedMoveIsNotExported() throws Exception {
         RedisAddress redis = startRedis(NO_DELAY);
         send(redis, "SET lease 1 EX 9000");
@@ -202,6 +209,7 @@ class MoveEndTest extends FollowFixture {
     }
 
     @Test
+    @Follows({"Repeat --finish, or copy again with --restart --mirror --yes --replace-live-data."})
     void anIncompleteCopyStaysAFailureWhenItsLastStepIsRepeated() throws Exception {
         RedisAddress redis = startRedis(NO_DELAY);
         send(redis, "SETRANGE huge 9000000 x");

@@ -82,6 +82,7 @@ class RedisBackupsTest extends RedisFixture {
     }
 
     @Test
+    @Follows({"Import one file after the other, without --mirror, and the right code last."})
     void theSnapshotsOfAClusterAreOneSource() throws Exception {
         List<RedisAddress> nodes = startCluster();
         send(nodes.getFirst(), "RPUSH b 1 2");
@@ -127,6 +128,7 @@ class RedisBackupsTest extends RedisFixture {
     }
 
     @Test
+    @Follows({"To merge the files, import one after the other, without --mirror."})
     void snapshotsOfDifferentDaysAreNotMixed() throws Exception {
         String monday = snapshot("monday.rdb", List.of("ended", "city"));
         String tuesday = snapshot("tuesday.rdb", List.of("city"));
@@ -141,6 +143,7 @@ class RedisBackupsTest extends RedisFixture {
     }
 
     @Test
+    @Follows({"--mirror would delete the keys of that shard. If that is intended, add --format rdb."})
     void oneShardDoesNotMirrorAwayTheOthers() throws Exception {
         List<String> keys = IntStream.range(0, 200).mapToObj(i -> "order:" + i).toList();
         String low = snapshot(
@@ -205,6 +208,7 @@ class RedisBackupsTest extends RedisFixture {
     }
 
     @Test
+    @Follows({"To import the old state, add --format", "Import it alone, from a file, with --format aof."})
     void theBaseOfALogIsNotTheLog() throws Exception {
         copyDataDirectory();
         sh("cp data/appendonlydir/*.base.rdb renamed.rdb; cp renamed.rdb renamed.aof; mkdir part; cp renamed.rdb part;"
@@ -248,6 +252,12 @@ class RedisBackupsTest extends RedisFixture {
     }
 
     @Test
+    @Follows({
+        "add --format aof. Otherwise add --format rdb.",
+        "For the keys of Redis, add --format",
+        "To store each file as a value, add --format",
+        "has no file of Redis. Leave out --format."
+    })
     void anAmbiguousSourceNamesTheFormatOfEachMeaning() throws Exception {
         copyDataDirectory();
         sh("tar -cf data.tar data; mkdir site; cp data/dump.rdb site; echo Hello > site/index.html");
@@ -277,6 +287,7 @@ class RedisBackupsTest extends RedisFixture {
     }
 
     @Test
+    @Follows({"start a Redis on each log, send it SAVE"})
     void theLogsOfSeveralShardsGoThroughSnapshots() throws Exception {
         for (String key : List.of("a", "b")) {
             RedisAddress redis = startRedis(WITH_LOG);

@@ -58,6 +58,7 @@ class RespFinderTest extends RedisFixture {
     }
 
     @Test
+    @Follows({"name that with --resp HOST:PORT."})
     void aRedisAtTheAdvertisedAddressGetsNoSecret() throws Exception {
         RedisAddress redis = startRedis();
         advertise(redis.port());

@@ -65,6 +65,7 @@ class TiedMembersTest extends FollowFixture {
     }
 
     @Test
+    @Follows({"Stop the writers, and repeat the import with --restart."})
     void stopsBeforeACommandThatItCannotRepeatExactly() throws Exception {
         RedisAddress redis = startRedis(NO_DELAY);
         eval(redis, "for i = 1, 1001 do redis.call('ZADD', 'due', 1, string.rep('h', 256) .. i) end");
