@@ -91,6 +91,9 @@ final class Rules {
     private static final String VOCABULARY =
             "dev\\.varve\\.(commands\\.(events\\..*|functions\\..*|operations\\..*|sharing\\..*|Write|WaitObserver.*|Consistency)|storage\\.(Durability|KeyRange))";
 
+    /** The ports for clients and the port for nodes have the same kind of event loop. */
+    private static final String EVENT_LOOP = "dev\\.varve\\.replication\\.transport\\.RestingIoHandler";
+
     private Rules() {}
 
     static Map<String, ArchRule> all() {
@@ -163,7 +166,8 @@ final class Rules {
                                 packagesOf("commands"),
                                 packagesOf("replication"),
                                 packagesOf("sharding"))
-                        .and(DescribedPredicate.not(nameMatching(VOCABULARY))))
+                        .and(DescribedPredicate.not(nameMatching(VOCABULARY)))
+                        .and(DescribedPredicate.not(nameMatching(EVENT_LOOP))))
                 .because("a protocol decodes, calls the service, and encodes; what a client can ask is defined there");
     }
 

@@ -3,10 +3,10 @@ package dev.varve.replication.transport;
 import com.alipay.sofa.jraft.util.ThreadPoolUtil;
 import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.storage.io.Ticker;
+import io.netty.channel.DefaultSelectStrategyFactory;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
-import io.netty.channel.nio.NioIoHandler;
 import io.netty.util.concurrent.DefaultEventExecutorGroup;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
@@ -93,7 +93,9 @@ final class Network {
         this.options = options;
         this.ticker = ticker;
         this.loops = new MultiThreadIoEventLoopGroup(
-                1, new DefaultThreadFactory("varve-raft-io-" + identity.node(), true), NioIoHandler.newFactory());
+                1,
+                new DefaultThreadFactory("varve-raft-io-" + identity.node(), true),
+                thread -> new RestingIoHandler(thread, DefaultSelectStrategyFactory.INSTANCE.newSelectStrategy()));
         this.loop = loops.next();
         this.workers = startWorkers("varve-raft-worker-");
         this.heartbeatWorker = workers.next();

@@ -46,7 +46,12 @@ import org.slf4j.LoggerFactory;
 final class PeerLink {
 
     private static final Logger logger = LoggerFactory.getLogger(PeerLink.class);
-    private static final long SWEEP_MILLIS = 10;
+
+    /** Timeouts are checked when the next one is due, but within these times. */
+    private static final long SWEEP_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(10);
+
+    private static final long SWEEP_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(200);
+
     private static final int LOGGED_FAILURES_MAX = 10;
     private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
@@ -101,7 +106,10 @@ final class PeerLink {
     /** Calls that were sent or wait for the connection, in the order in which they were made. */
     private final Map<Long, Call> calls = new LinkedHashMap<>();
 
+    /** The next check of timeouts, and its time. It is null while no call waits. */
     private @Nullable ScheduledFuture<?> sweeper;
+
+    private long sweepNanos;
 
     /** When the current connection last received something. */
     private long heardNanos;
@@ -198,9 +206,7 @@ final class PeerLink {
             finish(call, null, new NotSentException("there is no connection to " + peer + ": " + lastFailure));
             return;
         }
-        if (sweeper == null) {
-            sweeper = loop.scheduleWithFixedDelay(this::sweep, SWEEP_MILLIS, SWEEP_MILLIS, TimeUnit.MILLISECONDS);
-        }
+        sweepBy(call.deadlineNanos());
         calls.put(call.number(), call);
         if (channel != null) {
             write(channel, call);
@@ -474,7 +480,24 @@ final class PeerLink {
         failed.forEach(call -> finish(call, null, sent ? new RemotingException(words) : new NotSentException(words)));
     }
 
+    private void sweepBy(long deadlineNanos) {
+        if (sweeper != null && deadlineNanos - sweepNanos >= 0) {
+            return;
+        }
+        long now = network.ticker.nanos();
+        long nanos = Math.clamp(deadlineNanos - now, SWEEP_NANOS_MIN, SWEEP_NANOS_MAX);
+        if (sweeper != null) {
+            if (now + nanos - sweepNanos >= 0) {
+                return;
+            }
+            sweeper.cancel(false);
+        }
+        sweepNanos = now + nanos;
+        sweeper = loop.schedule(this::sweep, nanos, TimeUnit.NANOSECONDS);
+    }
+
     private void sweep() {
+        sweeper = null;
         long now = network.ticker.nanos();
         List<Call> late = new ArrayList<>();
         for (Iterator<Call> each = calls.values().iterator(); each.hasNext(); ) {
@@ -482,6 +505,8 @@ final class PeerLink {
             if (call.isLate(now)) {
                 each.remove();
                 late.add(call);
+            } else {
+                sweepBy(call.deadlineNanos());
             }
         }
         // While there is no connection, the calls have not been sent.

@@ -1,16 +1,15 @@
 package dev.varve.server.net;
 
+import dev.varve.replication.transport.RestingIoHandler;
 import dev.varve.server.metrics.LoopMetrics;
 import io.netty.channel.EventLoop;
 import io.netty.channel.IoHandler;
 import io.netty.channel.IoHandlerFactory;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
-import io.netty.channel.nio.NioIoHandler;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.ThreadAwareExecutor;
 import java.net.InetSocketAddress;
-import java.nio.channels.spi.SelectorProvider;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -40,8 +39,7 @@ public final class EventLoops {
         public IoHandler newHandler(ThreadAwareExecutor executor) {
             RoundCounter rounds = new RoundCounter();
             counters.put(executor, rounds);
-            return NioIoHandler.newFactory(SelectorProvider.provider(), () -> rounds)
-                    .newHandler(executor);
+            return new RestingIoHandler(executor, rounds);
         }
 
         @Override
