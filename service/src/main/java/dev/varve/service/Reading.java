@@ -143,7 +143,7 @@ final class Reading implements ReadRequest {
 
     private void whenConsistent(Runnable then) {
         if (replica.isCurrent(terms.consistency())) {
-            lag = replica.lag();
+            lag = isStale() ? replica.lag() : -1;
             then.run();
         } else {
             await(done -> replica.awaitCurrent(terms.consistency(), patience(), done), then);

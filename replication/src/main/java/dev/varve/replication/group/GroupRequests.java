@@ -290,6 +290,11 @@ public final class GroupRequests {
         }
     }
 
+    /** Returns whether this node's store is new enough now; see {@link Replica#isCurrent}. */
+    public boolean isCurrent(Consistency consistency) {
+        return consistency == Consistency.STALE || (consistency == Consistency.LEASE && replica.isCurrentByLease());
+    }
+
     /** Waits until this node's store is new enough; see {@link Replica#awaitCurrent}. */
     public void awaitCurrent(Consistency consistency, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
         switch (consistency) {
@@ -372,6 +377,11 @@ public final class GroupRequests {
     /** Waits until this node has applied the present time of the leader; see {@link Replica#awaitTime}. */
     public void awaitTime(long deadlineNanos, Consumer<@Nullable StoreException> callback) {
         timeRounds.await(deadlineNanos, callback);
+    }
+
+    /** See {@link Replica#roundNanos}. */
+    public long roundNanos() {
+        return rounds.readNanos();
     }
 
     /** See {@link Replica#groupWaits}. */

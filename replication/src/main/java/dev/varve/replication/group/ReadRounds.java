@@ -9,6 +9,7 @@ import dev.varve.storage.io.WaitLog;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -32,6 +33,7 @@ public final class ReadRounds {
     private final Ticker ticker;
     private final Delay delay;
     private final WaitLog waits = new WaitLog();
+    private final LongAdder readNanos = new LongAdder();
     private final ReentrantLock lock = new ReentrantLock();
 
     @GuardedBy("lock")
@@ -135,6 +137,11 @@ public final class ReadRounds {
         return waits.during(fromNanos, toNanos).or(open.and(Periods.of(fromNanos, toNanos)));
     }
 
+    /** Returns the time that reads have spent in their successful rounds, summed over the reads. */
+    long readNanos() {
+        return readNanos.sum();
+    }
+
     private static StoreException stopping() {
         return new StoreException(StoreException.Kind.CLOSED, "the node stops, or replaces its store");
     }
@@ -197,6 +204,7 @@ public final class ReadRounds {
             waits.add(next.nanos, ticker.nanos());
             List<Read> reads = next.takeReads();
             if (cause == null) {
+                readNanos.add(reads.size() * (ticker.nanos() - next.nanos));
                 reads.forEach(read -> read.callback().accept(null));
                 ended();
             } else {

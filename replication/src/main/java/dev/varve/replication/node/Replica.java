@@ -47,6 +47,11 @@ public interface Replica {
      */
     void awaitCurrent(Consistency consistency, long deadlineNanos, Consumer<@Nullable StoreException> callback);
 
+    /** Returns the time that linearizable reads have spent in their rounds, summed over all reads so far. */
+    default long roundNanos() {
+        return 0;
+    }
+
     /** Returns what hides overdue keys in the store. */
     OverdueKeys overdue();
 

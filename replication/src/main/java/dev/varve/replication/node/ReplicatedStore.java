@@ -665,7 +665,12 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
 
     @Override
     public boolean isCurrent(Consistency consistency) {
-        return retirement == null && consistency == Consistency.STALE;
+        return retirement == null && requests.isCurrent(consistency);
+    }
+
+    @Override
+    public long roundNanos() {
+        return requests.roundNanos();
     }
 
     @Override

@@ -1,107 +1,99 @@
 package dev.varve.replication.raft;
 
-import dev.varve.storage.io.OwnedThread;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
+import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
 
 /**
  * Tells the followers of a commit that no other write follows. JRaft sends the commit index only with the next entries
- * or the next heartbeat. Until then a follower's watches, subscribers and blocked clients would wait. Thread-safe.
+ * or the next heartbeat. Until then a follower's watches, subscribers and blocked clients would wait.
+ *
+ * <p>Thread-safe. Only {@link #committed} and {@link #hurry} run outside the thread of the timer.
  */
 final class CommitNotices {
 
     /** A client that writes one key after the other sends the next one within this time, and so causes no notice. */
-    private static final long PAUSE_NANOS_MIN = TimeUnit.MICROSECONDS.toNanos(200);
+    private static final long PAUSE_MILLIS_MIN = 1;
 
-    /** The pauses double up to this, so that the thread costs little while writes go on. */
-    private static final long PAUSE_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(4);
+    /** The pauses double up to this, so that the timer costs little while writes go on. */
+    private static final long PAUSE_MILLIS_MAX = 4;
 
     /** A follower that still lacks the entry after so many pauses gets the usual heartbeat. */
     private static final int PAUSES_MAX = 10;
 
     /** Another member, as its leader sees it. */
     interface Follower {
-
-        /** Returns whether it has acknowledged an entry. A heartbeat commits no later one. */
-        boolean has(long index);
-
-        void sendHeartbeat();
+        /** Sends a heartbeat if it has acknowledged an entry, and returns whether it did. Must not block. */
+        boolean tryNotice(long index);
     }
 
     private final LongSupplier lastIndex;
     private final Supplier<List<Follower>> followers;
-    private final OwnedThread thread = new OwnedThread("varve-commit-notices", this::run);
+    private final ObjLongConsumer<Runnable> timer;
+    private final AtomicBoolean isTimerSet = new AtomicBoolean();
 
     private volatile long committedIndex;
 
-    /** Whether the thread needs to be woken. While writes go on, it does not. */
-    private volatile boolean idle;
+    /** The commit of the last notice, and the followers that have yet to get it. */
+    private long noticedIndex;
 
-    /** @param lastIndex returns the end of the leader's log */
-    CommitNotices(LongSupplier lastIndex, Supplier<List<Follower>> followers) {
+    private List<Follower> left = new ArrayList<>();
+    private int pauses;
+
+    /**
+     * @param lastIndex returns the end of the leader's log. It must not wait for the disk
+     * @param timer runs a task after some milliseconds, always on the same thread
+     */
+    CommitNotices(LongSupplier lastIndex, Supplier<List<Follower>> followers, ObjLongConsumer<Runnable> timer) {
         this.lastIndex = lastIndex;
         this.followers = followers;
-    }
-
-    void start() {
-        thread.start();
+        this.timer = timer;
     }
 
     /** Reports that the leader has committed the entries up to an index. */
     void committed(long index) {
         committedIndex = index;
-        if (idle) {
-            thread.wake();
+        if (!isTimerSet.get() && isTimerSet.compareAndSet(false, true)) {
+            lookAfter(index, PAUSE_MILLIS_MIN);
         }
     }
 
-    private void run() {
-        long seen = 0;
-        long pauseNanos = PAUSE_NANOS_MIN;
-        while (!thread.isStopping()) {
-            if (committedIndex == seen) {
-                idle = true;
-                if (committedIndex == seen) {
-                    thread.await(Long.MAX_VALUE);
-                }
-                idle = false;
-                pauseNanos = PAUSE_NANOS_MIN;
-                continue;
-            }
-            seen = committedIndex;
-            if (thread.pause(pauseNanos) && lastIndex.getAsLong() == seen) {
-                tell(seen);
-                pauseNanos = PAUSE_NANOS_MIN;
-            } else { // The commit of the later entries gets the notice.
-                pauseNanos = longer(pauseNanos);
-            }
+    /** Sends a pending notice at once, because a follower waits for it. */
+    void hurry() {
+        if (isTimerSet.get()) {
+            timer.accept(() -> tell(committedIndex), 0);
         }
     }
 
-    private void tell(long index) {
-        List<Follower> left = new ArrayList<>(followers.get());
-        long pauseNanos = PAUSE_NANOS_MIN;
-        for (int pauses = 0; pauses <= PAUSES_MAX && committedIndex == index; pauses++) {
-            List<Follower> ready =
-                    left.stream().filter(follower -> follower.has(index)).toList();
-            ready.forEach(Follower::sendHeartbeat);
-            left.removeAll(ready);
-            if (left.isEmpty() || !thread.pause(pauseNanos)) {
-                return;
-            }
-            pauseNanos = longer(pauseNanos);
+    private void lookAfter(long seen, long millis) {
+        timer.accept(() -> look(seen, millis), millis);
+    }
+
+    private void look(long seen, long pauseMillis) {
+        long index = committedIndex;
+        // If entries follow the commit, their own commit gets the notice.
+        if (index != seen || (lastIndex.getAsLong() == index && !tell(index) && pauses++ < PAUSES_MAX)) {
+            lookAfter(index, Math.min(2 * pauseMillis, PAUSE_MILLIS_MAX));
+            return;
+        }
+        isTimerSet.set(false);
+        long newest = committedIndex;
+        if (newest != index && isTimerSet.compareAndSet(false, true)) {
+            lookAfter(newest, PAUSE_MILLIS_MIN);
         }
     }
 
-    private static long longer(long pauseNanos) {
-        return Math.min(2 * pauseNanos, PAUSE_NANOS_MAX);
-    }
-
-    /** Ends the thread, without waiting: it may be waiting for a lock of JRaft. */
-    void stop() {
-        thread.stop();
+    /** Returns whether all followers have got the notice. */
+    private boolean tell(long index) {
+        if (index != noticedIndex) {
+            noticedIndex = index;
+            left = new ArrayList<>(followers.get());
+            pauses = 0;
+        }
+        left.removeIf(follower -> follower.tryNotice(index));
+        return left.isEmpty();
     }
 }

@@ -1,27 +1,48 @@
 package dev.varve.replication.raft;
 
+import com.alipay.sofa.jraft.FSMCaller;
 import com.alipay.sofa.jraft.ReplicatorGroup;
 import com.alipay.sofa.jraft.Status;
+import com.alipay.sofa.jraft.closure.ReadIndexClosure;
 import com.alipay.sofa.jraft.conf.ConfigurationEntry;
 import com.alipay.sofa.jraft.core.BallotBox;
 import com.alipay.sofa.jraft.core.NodeImpl;
+import com.alipay.sofa.jraft.core.ReadOnlyServiceImpl;
+import com.alipay.sofa.jraft.core.Replicator;
+import com.alipay.sofa.jraft.entity.LogEntry;
 import com.alipay.sofa.jraft.entity.PeerId;
+import com.alipay.sofa.jraft.entity.ReadIndexState;
+import com.alipay.sofa.jraft.entity.Task;
+import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexResponse;
+import com.alipay.sofa.jraft.rpc.RpcResponseClosure;
 import com.alipay.sofa.jraft.storage.LogManager;
 import com.alipay.sofa.jraft.storage.RaftMetaStorage;
 import com.alipay.sofa.jraft.storage.impl.LogManagerImpl;
+import com.alipay.sofa.jraft.util.Bytes;
 import com.alipay.sofa.jraft.util.RepeatedTimer;
 import com.alipay.sofa.jraft.util.SegmentList;
+import com.alipay.sofa.jraft.util.ThreadId;
+import com.alipay.sofa.jraft.util.Utils;
+import com.lmax.disruptor.RingBuffer;
+import java.lang.reflect.Constructor;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
+import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The private parts of JRaft's node that our corrections need. All reflection on JRaft is here, so a new version of
- * JRaft that lacks a part fails when this class is loaded. The parts exist once the node has been initialized.
+ * The private parts of JRaft's node that our corrections and {@link Shortcuts} need. All reflection on JRaft is here,
+ * so a version of JRaft that lacks a part fails when this class is loaded. The parts exist once the node has been
+ * initialized.
  */
 final class NodeInternals {
 
-    private static final Method STEP_DOWN = method("increaseTermTo", long.class, Status.class);
-    private static final Method PRE_VOTE = method("preVote");
+    private static final Method STEP_DOWN = method(NodeImpl.class, "increaseTermTo", long.class, Status.class);
+    private static final Method PRE_VOTE = method(NodeImpl.class, "preVote");
     private static final Field REPLICATORS = field(NodeImpl.class, "replicatorGroup");
     private static final Field LOG = field(NodeImpl.class, "logManager");
     private static final Field ENTRIES = field(LogManagerImpl.class, "logsInMemory");
@@ -34,6 +55,26 @@ final class NodeInternals {
     private static final Field TERM = field(NodeImpl.class, "currTerm");
     private static final Field BALLOT_BOX = field(NodeImpl.class, "ballotBox");
     private static final Field COMMIT_INDEX = field(BallotBox.class, "lastCommittedIndex");
+    private static final Field APPLIER = field(NodeImpl.class, "fsmCaller");
+    private static final Field LEADER = field(NodeImpl.class, "leaderId");
+    private static final Field PROPOSALS = field(NodeImpl.class, "applyQueue");
+    private static final Method APPEND = method(NodeImpl.class, "executeApplyingTasks", List.class);
+    private static final Constructor<?> PROPOSAL = constructor(NodeImpl.class, "LogEntryAndClosure");
+    private static final Field PROPOSAL_ENTRY = field(PROPOSAL.getDeclaringClass(), "entry");
+    private static final Field PROPOSAL_DONE = field(PROPOSAL.getDeclaringClass(), "done");
+    private static final Field PROPOSAL_TERM = field(PROPOSAL.getDeclaringClass(), "expectedTerm");
+    private static final Field READS = field(NodeImpl.class, "readOnlyService");
+    private static final Constructor<?> READ_ANSWER = constructor(
+            ReadOnlyServiceImpl.class,
+            "ReadIndexResponseClosure",
+            ReadOnlyServiceImpl.class,
+            List.class,
+            ReadIndexRequest.class);
+    private static final Field REPLICATOR_LOCK = field(ThreadId.class, "lock");
+    private static final Field NEXT_INDEX = field(Replicator.class, "nextIndex");
+    private static final Field HEARTBEAT_TIMER = field(Replicator.class, "heartbeatTimer");
+    private static final Method HEARTBEAT = method(Replicator.class, "sendHeartbeat", ThreadId.class);
+    private static final Field READ_SCANNER = field(ReadOnlyServiceImpl.class, "scheduledExecutorService");
 
     private final NodeImpl node;
 
@@ -98,6 +139,87 @@ final class NodeInternals {
         write(COMMIT_INDEX, read(BALLOT_BOX, node), index);
     }
 
+    /** Never blocks, unlike the node's own method. */
+    long commitIndex() {
+        return ((BallotBox) read(BALLOT_BOX, node)).getLastCommittedIndex();
+    }
+
+    FSMCaller applier() {
+        return (FSMCaller) read(APPLIER, node);
+    }
+
+    /** Returns the leader, or an empty id. Needs the lock of the node. */
+    PeerId leader() {
+        return (PeerId) read(LEADER, node);
+    }
+
+    /** Returns whether a proposal waits in the node's queue, or is being appended from there. */
+    boolean hasQueuedProposals() {
+        RingBuffer<?> queue = (RingBuffer<?>) read(PROPOSALS, node);
+        return queue.remainingCapacity() < queue.getBufferSize();
+    }
+
+    /** Appends a proposal on this thread, as the thread of the queue would. */
+    void append(Task task) {
+        LogEntry entry = new LogEntry();
+        entry.setData(task.getData());
+        Object proposal = create(PROPOSAL);
+        write(PROPOSAL_ENTRY, proposal, entry);
+        write(PROPOSAL_DONE, proposal, task.getDone());
+        write(PROPOSAL_TERM, proposal, task.getExpectedTerm());
+        invoke(APPEND, List.of(proposal));
+    }
+
+    /** Returns the receiver of the answer to a request. It runs the read once the answer's index is applied. */
+    @SuppressWarnings("unchecked") // The class is such a closure.
+    RpcResponseClosure<ReadIndexResponse> whenApplied(ReadIndexRequest request, ReadIndexClosure read) {
+        List<ReadIndexState> reads = List.of(new ReadIndexState(new Bytes(null), read, Utils.monotonicMs()));
+        return (RpcResponseClosure<ReadIndexResponse>) create(READ_ANSWER, read(READS, node), reads, request);
+    }
+
+    /** Ends the thread that looks ten times a second for reads whose index is applied. Applying finds them too. */
+    void stopReadScanner() {
+        ((ExecutorService) read(READ_SCANNER, read(READS, node))).shutdown();
+    }
+
+    /** Returns the timer of a replicator's next heartbeat, which the answer to the last one has set. Needs its lock. */
+    static @Nullable ScheduledFuture<?> heartbeatTimer(ThreadId replicator) {
+        return (ScheduledFuture<?>) read(HEARTBEAT_TIMER, replicator.getData());
+    }
+
+    /** Sends a heartbeat as that timer would. */
+    void sendHeartbeat(ThreadId replicator) {
+        invoke(HEARTBEAT, replicator);
+    }
+
+    static ReentrantLock lock(ThreadId replicator) {
+        return (ReentrantLock) read(REPLICATOR_LOCK, replicator);
+    }
+
+    /** Returns the index after the last one that a replicator believes its follower to have. Needs its lock. */
+    static long nextIndex(ThreadId replicator) {
+        return (long) read(NEXT_INDEX, replicator.getData());
+    }
+
+    private static Object create(Constructor<?> constructor, Object... arguments) {
+        try {
+            return constructor.newInstance(arguments);
+        } catch (ReflectiveOperationException e) {
+            throw new LinkageError("this version of JRaft is not supported", e);
+        }
+    }
+
+    private static Constructor<?> constructor(Class<?> outer, String name, Class<?>... parameters) {
+        try {
+            Constructor<?> constructor =
+                    Class.forName(outer.getName() + '$' + name).getDeclaredConstructor(parameters);
+            constructor.setAccessible(true);
+            return constructor;
+        } catch (ReflectiveOperationException e) {
+            throw new LinkageError("this version of JRaft is not supported", e);
+        }
+    }
+
     private void invoke(Method method, Object... arguments) {
         try {
             method.invoke(node, arguments);
@@ -122,9 +244,9 @@ final class NodeInternals {
         }
     }
 
-    private static Method method(String name, Class<?>... parameters) {
+    private static Method method(Class<?> type, String name, Class<?>... parameters) {
         try {
-            Method method = NodeImpl.class.getDeclaredMethod(name, parameters);
+            Method method = type.getDeclaredMethod(name, parameters);
             method.setAccessible(true);
             return method;
         } catch (NoSuchMethodException e) {

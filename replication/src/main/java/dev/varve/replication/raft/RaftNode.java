@@ -3,9 +3,9 @@ package dev.varve.replication.raft;
 import com.alipay.sofa.jraft.ReplicatorGroup;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.conf.ConfigurationEntry;
-import com.alipay.sofa.jraft.core.Replicator;
 import com.alipay.sofa.jraft.core.ReplicatorType;
 import com.alipay.sofa.jraft.core.State;
+import com.alipay.sofa.jraft.entity.EnumOutter.ReadOnlyType;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.option.NodeOptions;
@@ -15,16 +15,15 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexResponse;
 import com.alipay.sofa.jraft.rpc.RpcResponseClosure;
-import com.alipay.sofa.jraft.rpc.RpcResponseClosureAdapter;
 import com.alipay.sofa.jraft.util.RpcFactoryHelper;
-import com.alipay.sofa.jraft.util.ThreadId;
 import com.google.protobuf.Message;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.VoteFile;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -37,6 +36,9 @@ final class RaftNode extends VotingNode {
     private final EntryMemory.Part memory;
     private final ReadLease lease;
 
+    /** An older leader would answer a follower's request for a lease by JRaft's own lease, which is too long. */
+    private final BooleanSupplier leadersKnowLeases;
+
     RaftNode(
             String group,
             PeerId self,
@@ -45,11 +47,13 @@ final class RaftNode extends VotingNode {
             Ticker ticker,
             EntryMemory.Part memory,
             ReadLease lease,
+            BooleanSupplier leadersKnowLeases,
             ElectionHaste haste,
             ReplicaOptions usual) {
         super(group, self, log, vote, ticker, haste, usual);
         this.memory = memory;
         this.lease = lease;
+        this.leadersKnowLeases = leadersKnowLeases;
     }
 
     /**
@@ -62,6 +66,7 @@ final class RaftNode extends VotingNode {
         if (!super.init(options)) {
             return false;
         }
+        internals.stopReadScanner();
         writeLock.lock();
         try {
             if (getNodeState() == State.STATE_FOLLOWER) {
@@ -71,13 +76,6 @@ final class RaftNode extends VotingNode {
         } finally {
             writeLock.unlock();
         }
-    }
-
-    /** Returns the other voters and the learners. The list is empty unless this node leads. */
-    List<CommitNotices.Follower> followers() {
-        return internals.replicators().listReplicators().stream()
-                .<CommitNotices.Follower>map(Replicated::new)
-                .toList();
     }
 
     /**
@@ -107,7 +105,7 @@ final class RaftNode extends VotingNode {
      * and may then report their outcome as unknown. The write lock blocks new entries. A disk may hang, so the wait
      * ends after half an election timeout.
      *
-     * <p>The successor stands for election when it gets the request, however late that is. So the lease ends.
+     * <p>The successor stands for election when it gets the request, however late that is. So the lease ends first.
      */
     @Override
     public Status transferLeadershipTo(PeerId successor) {
@@ -118,9 +116,10 @@ final class RaftNode extends VotingNode {
             while (mayTransfer() && hasEntriesInFlight() && end - ticker.nanos() > 0) {
                 LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
             }
+            long former = lease.forfeit(vote.term());
             Status status = super.transferLeadershipTo(successor);
-            if (getNodeState() == State.STATE_TRANSFERRING) {
-                lease.forfeit(vote.term());
+            if (getNodeState() != State.STATE_TRANSFERRING) {
+                var _ = lease.forfeit(former); // No request was sent.
             }
             return status;
         } finally {
@@ -144,12 +143,53 @@ final class RaftNode extends VotingNode {
                 done.run(new Status(RaftError.EAGAIN, "the voters are being changed"));
             } else if (leads && members.getConf().size() == 1 && hasOlderUncommittedEntries()) {
                 done.run(new Status(RaftError.EAGAIN, "the new leader has not committed an entry yet"));
-            } else {
+            } else if (request.getReadOnlyOptions() == ReadOnlyType.READ_ONLY_LEASE_BASED
+                    && (leads ? hasLease() : leadersKnowLeases.getAsBoolean())) {
                 super.handleReadIndexRequest(request, done);
+            } else {
+                ReadIndexRequest round = request.toBuilder()
+                        .setReadOnlyOptions(ReadOnlyType.READ_ONLY_SAFE)
+                        .build();
+                super.handleReadIndexRequest(round, leads ? renewingLease(done) : done);
             }
         } finally {
             readLock.unlock();
         }
+    }
+
+    /** Lets the success of a round renew the lease. Called before the round begins. */
+    private RpcResponseClosure<ReadIndexResponse> renewingLease(RpcResponseClosure<ReadIndexResponse> done) {
+        long term = vote.term();
+        long begin = ticker.nanos();
+        return new RpcResponseClosure<>() {
+            @Override
+            public void setResponse(ReadIndexResponse response) {
+                if (response.getSuccess()) {
+                    lease.confirmed(term, begin);
+                }
+                done.setResponse(response);
+            }
+
+            @Override
+            public void run(Status status) {
+                done.run(status);
+            }
+        };
+    }
+
+    /** A leader leaves its state, or saves a newer term, before it helps to elect another one. Never blocks. */
+    private boolean hasLease() {
+        return lease.holds(vote.term()) && getNodeState() == State.STATE_LEADER;
+    }
+
+    /** Returns whether this node leads by its lease, and has applied all that is committed. Never blocks. */
+    boolean isCurrentByLease() {
+        return hasLease() && internals.commitIndex() <= internals.applier().getLastAppliedIndex();
+    }
+
+    /** Returns the lock of the node, for {@link Shortcuts}. */
+    Lock lock(boolean exclusive) {
+        return exclusive ? writeLock : readLock;
     }
 
     private boolean hasOlderUncommittedEntries() {
@@ -166,26 +206,9 @@ final class RaftNode extends VotingNode {
         return getLastAppliedLogIndex() < internals.log().getLastLogIndex();
     }
 
-    private record Replicated(ThreadId replicator) implements CommitNotices.Follower {
-
-        @Override
-        public boolean has(long index) {
-            return Replicator.getNextIndex(replicator) > index;
-        }
-
-        @Override
-        public void sendHeartbeat() {
-            // Without a closure, JRaft would take the answer as that of its timer, and start a second timer.
-            Replicator.sendHeartbeat(replicator, new RpcResponseClosureAdapter<>() {
-                @Override
-                public void run(Status status) {}
-            });
-        }
-    }
-
     @Override
     public @Nullable Message handleAppendEntriesRequest(AppendEntriesRequest request, RpcRequestClosure done) {
-        heardLeader();
+        heardLeader(request.getTerm());
         if (request.getEntriesCount() > 0 && memory.exceeds(getRaftOptions().getMaxLogsInMemoryBytes()) && drains()) {
             // JRaft answers the same at its own limit. The leader sends the entries again.
             return RpcFactoryHelper.responseFactory()

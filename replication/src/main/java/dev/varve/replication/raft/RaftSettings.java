@@ -45,7 +45,7 @@ final class RaftSettings {
     private static final int SHARD_QUEUE = 8192;
 
     /** A shard's leader sends so many heartbeats in an election timeout: half as many as the root's. */
-    private static final int SHARD_HEARTBEATS = 5;
+    static final int SHARD_HEARTBEATS = 5;
 
     /** The threads that process the answers to the entries of all shards. They start at their first use. */
     private static final class ShardSenders {
@@ -151,7 +151,8 @@ final class RaftSettings {
         shard.setSharedStepDownTimer(true);
         shard.setAppendEntriesExecutors(ShardSenders.GROUP);
         shard.getRaftOptions().setDisruptorBufferSize(SHARD_QUEUE);
-        shard.getRaftOptions().setElectionHeartbeatFactor(SHARD_HEARTBEATS); // They are most of an idle shard's cost.
+        // JRaft's own timer is a little slower than the tick of the node, and sends only what the tick has left out.
+        shard.getRaftOptions().setElectionHeartbeatFactor(SHARD_HEARTBEATS - 1);
     }
 
     /** Returns JRaft's name of a group. That of the root is the name of the cluster. */

@@ -6,12 +6,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The time for which a leader answers reads without asking other nodes. It starts when the leader began to ask a
- * majority that then confirmed it. It is shorter than the shortest time that those followers wait for their leader
- * ({@link ElectionHaste}). JRaft's own lease lasts longer than the followers wait, so no read may rely on it.
+ * majority that then confirmed it. It is shorter than the time for which each of those voters withholds its vote
+ * ({@link VotingNode}). JRaft's own lease lasts longer than that, so no read may rely on it.
  *
- * <p>The lease assumes that the clocks of the nodes run at the same speed. It also assumes that no vote request from
- * before its start arrives after it, because of the network or because the candidate's disk was slow to store its own
- * vote. Thread-safe.
+ * <p>The lease assumes that the clocks of the nodes run at the same speed. A voter of version 0.4 or older withholds
+ * only its pre-vote. With such a voter, a vote request that arrives late can break the lease. Thread-safe.
  */
 final class ReadLease {
 
@@ -38,9 +37,11 @@ final class ReadLease {
         last = new Confirmed(term, askedNanos);
     }
 
-    /** Ends the lease for the rest of a term, whatever is confirmed later. */
-    void forfeit(long term) {
+    /** Ends the lease up to the end of a term, whatever is confirmed later. Returns the term of the former call. */
+    long forfeit(long term) {
+        long former = forfeitedTerm;
         forfeitedTerm = term;
+        return former;
     }
 
     /** True if no other node can have been elected since the leader of this term was confirmed. */

@@ -9,6 +9,7 @@ import com.alipay.sofa.jraft.option.NodeOptions;
 import com.alipay.sofa.jraft.rpc.ProtobufMsgFactory;
 import com.alipay.sofa.jraft.rpc.RaftServerService;
 import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
+import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
 import com.alipay.sofa.jraft.rpc.impl.PingRequestProcessor;
 import com.alipay.sofa.jraft.rpc.impl.core.AppendEntriesRequestProcessor;
@@ -20,9 +21,11 @@ import com.alipay.sofa.jraft.util.ThreadPoolsFactory;
 import com.google.protobuf.Message;
 import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.replication.transport.Shortcut;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RaftConfiguration;
@@ -90,6 +93,7 @@ public final class ReplicaNode implements AutoCloseable {
     private final RaftNode node;
     private final GroupChanges changes;
     private final ElectionHaste haste;
+    private final Shortcuts shortcuts;
     private final ReadIndex reads;
     private final CommitNotices notices;
     private final Votes votes = new Votes(this::onPool);
@@ -233,6 +237,7 @@ public final class ReplicaNode implements AutoCloseable {
                 environment.ticker(),
                 memory,
                 lease,
+                () -> state.clusterLevel() >= ClusterLevel.VERSION_0_5,
                 haste,
                 options);
         this.truncation = new LogTruncation(node, state, storage, retention, this::onPool, transport);
@@ -240,9 +245,10 @@ public final class ReplicaNode implements AutoCloseable {
                 () -> node.getLeaderId() != null,
                 task -> transport.schedule(() -> onPool(task), options.electionMillis()));
         this.applier = new ReplicaStateMachine(store, storage, members, leader, new Events());
-        this.notices = new CommitNotices(() -> state.log().state().lastIndex(), node::followers);
+        this.shortcuts = new Shortcuts(node, storage::isRecent);
+        this.notices = new CommitNotices(shortcuts::lastIndex, shortcuts::followers, transport::schedule);
         this.changes = new GroupChanges(node, state.log());
-        this.reads = new ReadIndex(node, this::leadingTerm, lease, environment.ticker());
+        this.reads = new ReadIndex(node, shortcuts, this::onPool);
     }
 
     /**
@@ -309,16 +315,19 @@ public final class ReplicaNode implements AutoCloseable {
         memory.countUnapplied(node::unappliedBytes);
         state.scrubber().add(vote.name(), vote::verify);
         transport.repeat(closed::get, LOOK_MILLIS, this::look);
-        notices.start();
+        transport.take(shortcuts);
+        if (transport.shard() != 0) { // The heartbeats of all shards then share one send to each node.
+            int tickMillis = Math.max(1, options.electionMillis() / RaftSettings.SHARD_HEARTBEATS);
+            transport.repeat(closed::get, tickMillis, shortcuts::sendHeartbeats);
+        }
     }
 
     /** Checks disk space and elections. */
     private void look() {
-        // Uses a pool thread, because reading the term waits while a vote is being fsynced.
-        onPool(() -> {
-            haste.look(leader.name() != null, vote.term());
-            node.watchElectionTimer();
-        });
+        haste.look(leader.name() != null, vote.term());
+        if (node.isLeaderless()) {
+            onPool(node::restartElectionTimer);
+        }
         truncation.look();
         memory.look();
         storage.trimRecent();
@@ -377,7 +386,16 @@ public final class ReplicaNode implements AutoCloseable {
                 return super.processRequest0(service, request, done);
             }
         });
-        transport.handle(new ReadIndexRequestProcessor(null));
+        transport.handle(new ReadIndexRequestProcessor(null) {
+            @Override
+            public @Nullable Message processRequest0(
+                    RaftServerService service, ReadIndexRequest request, RpcRequestClosure done) {
+                if (request.getReadOnlyOptions() == EnumOutter.ReadOnlyType.READ_ONLY_LEASE_BASED) {
+                    notices.hurry(); // No round tells the follower of the commit.
+                }
+                return super.processRequest0(service, request, done);
+            }
+        });
         transport.handle(new InstallSnapshotRequestProcessor(null));
         transport.handle(new PingRequestProcessor(Runnable::run));
     }
@@ -514,7 +532,10 @@ public final class ReplicaNode implements AutoCloseable {
                     ? new RevisionFrame(
                             Math.max(callback.followsClock() ? time : 0, floor + 1), callback.settledLimit())
                     : null;
-            node.apply(new Task(RaftEntries.data(time, stamp, writes, jump.payload()), proposal, term));
+            Task task = new Task(RaftEntries.data(time, stamp, writes, jump.payload()), proposal, term);
+            if (!shortcuts.tryPropose(task)) {
+                node.apply(task);
+            }
         } catch (IllegalStateException e) {
             // JRaft is stopping, and fails the proposal itself.
             logger.debug("a proposal arrived while the node was stopping", e);
@@ -539,6 +560,11 @@ public final class ReplicaNode implements AutoCloseable {
     /** See {@link ReadIndex#await}. */
     public void readIndex(boolean lease, Consumer<@Nullable String> callback) {
         reads.await(lease, callback);
+    }
+
+    /** See {@link RaftNode#isCurrentByLease}. */
+    public boolean isCurrentByLease() {
+        return leadingTerm != 0 && node.isCurrentByLease();
     }
 
     /** Returns the changes of members and leader that this node can make while it leads. */
@@ -636,7 +662,7 @@ public final class ReplicaNode implements AutoCloseable {
             return;
         }
         leadingTerm = 0;
-        notices.stop();
+        transport.take(Shortcut.NONE);
         truncation.close();
         memory.close();
         if (silently) {

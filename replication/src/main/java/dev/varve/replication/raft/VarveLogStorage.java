@@ -172,6 +172,12 @@ public final class VarveLogStorage implements LogStorage {
         return term == 0 || members.hasEntry(index) ? stored(index) : new LazyEntry(index, term, () -> stored(index));
     }
 
+    /** Returns whether {@link #getEntry} needs neither the lock of the appends nor the disk for an entry's term. */
+    boolean isRecent(long index) {
+        RecentEntries.Recent known = recent.get(index);
+        return known != null && (known.entry() != null || !members.hasEntry(index));
+    }
+
     private @Nullable LogEntry stored(long index) {
         try {
             return read(index);

@@ -11,6 +11,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.InstallSnapshotRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteResponse;
+import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
 import com.alipay.sofa.jraft.util.RepeatedTimer;
 import com.google.protobuf.Message;
 import dev.varve.storage.io.Ticker;
@@ -18,6 +19,7 @@ import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogState;
 import dev.varve.storage.log.VoteFile;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -36,9 +38,12 @@ import org.jspecify.annotations.Nullable;
  *     shorter logs of the others, who still need its vote, and it cannot stand itself.
  * </ol>
  *
- * <p>{@link #watchElectionTimer} cures the first two cases, {@link #handlePreVoteRequest} the third, and
+ * <p>{@link #restartElectionTimer} cures the first two cases, {@link #handlePreVoteRequest} the third, and
  * {@link #excuseShorterLog} the fourth. None skips the pre-vote, so a node that is cut off still cannot depose a
- * leader. The other corrections of votes are described at their methods. Thread-safe.
+ * leader. The other corrections of votes are described at their methods.
+ *
+ * <p>A node also keeps the promise on which a {@link ReadLease} rests: its vote counts for nobody until a short time
+ * has passed since it last answered a leader. JRaft checks that only for pre-votes. Thread-safe.
  */
 abstract class VotingNode extends NodeImpl {
 
@@ -52,6 +57,12 @@ abstract class VotingNode extends NodeImpl {
 
     /** When a leader's message last arrived, or the election timer was last restarted by this class. */
     private volatile long quietSinceNanos;
+
+    /** Until then a leader may rely on this node's last answer. */
+    private volatile long promisedNanos;
+
+    /** The last term whose leader has asked this node to take over. It has given up its lease before. */
+    private volatile long releasedTerm = -1;
 
     VotingNode(
             String group,
@@ -68,11 +79,35 @@ abstract class VotingNode extends NodeImpl {
         this.haste = haste;
         this.usual = usual;
         this.quietSinceNanos = ticker.nanos();
+        // A node that has had a term may have answered a leader just before its restart.
+        this.promisedNanos = quietSinceNanos + (vote.term() == 0 ? 0 : promiseNanos());
     }
 
-    /** Notes that a leader's message has arrived. */
-    final void heardLeader() {
-        quietSinceNanos = ticker.nanos();
+    private long promiseNanos() {
+        return TimeUnit.MILLISECONDS.toNanos(ElectionHaste.leastMillis(usual.electionMillis()));
+    }
+
+    /** Notes that a leader's message has arrived. Must be called before it is answered. */
+    final void heardLeader(long term) {
+        long now = ticker.nanos();
+        quietSinceNanos = now;
+        if (term >= vote.term()) {
+            promisedNanos = now + promiseNanos();
+        }
+    }
+
+    /** Waits until no lease rests on this node. It has left the term of its last leader, so it answers that no more. */
+    private void keepPromise() {
+        long end = promisedNanos;
+        for (long left = end - ticker.nanos(); left > 0; left = end - ticker.nanos()) {
+            LockSupport.parkNanos(left);
+        }
+    }
+
+    @Override
+    public @Nullable Message handleTimeoutNowRequest(TimeoutNowRequest request, RpcRequestClosure done) {
+        releasedTerm = request.getTerm();
+        return super.handleTimeoutNowRequest(request, done);
     }
 
     @Override
@@ -102,13 +137,10 @@ abstract class VotingNode extends NodeImpl {
     }
 
     /**
-     * Makes a follower that hears no leader forget that leader and its lease, and restarts its election timer. Called
-     * periodically. May wait for the lock of the node.
+     * Makes a follower that hears no leader forget that leader and its lease, and restarts its election timer. May wait
+     * for the lock of the node.
      */
-    void watchElectionTimer() {
-        if (!isLeaderless()) {
-            return;
-        }
+    void restartElectionTimer() {
         writeLock.lock();
         try {
             if (isLeaderless()) {
@@ -151,8 +183,12 @@ abstract class VotingNode extends NodeImpl {
         timer.stop();
         long begin = ticker.nanos();
         boolean saved = save.getAsBoolean();
+        long savedMillis = TimeUnit.NANOSECONDS.toMillis(ticker.nanos() - begin);
+        if (internals.term() != releasedTerm + 1) {
+            keepPromise();
+        }
         if (getNodeState() == State.STATE_CANDIDATE) {
-            haste.stood(TimeUnit.NANOSECONDS.toMillis(ticker.nanos() - begin));
+            haste.stood(savedMillis);
             setTimers();
             timer.restart();
         }
@@ -162,7 +198,7 @@ abstract class VotingNode extends NodeImpl {
     /**
      * Saves a new term and the vote in it together; JRaft would save one after the other. The election timer restarts
      * only afterwards, so a voter with a slow disk does not stand against its own candidate. JRaft then finds the vote
-     * and answers. It also handles all other requests.
+     * and answers. It also handles all other requests. The answer waits for the end of a lease.
      */
     @Override
     public Message handleRequestVoteRequest(RequestVoteRequest received) {
@@ -184,7 +220,11 @@ abstract class VotingNode extends NodeImpl {
         } finally {
             writeLock.unlock();
         }
-        return super.handleRequestVoteRequest(request);
+        Message answer = super.handleRequestVoteRequest(request);
+        if (answer instanceof RequestVoteResponse response && response.getGranted()) {
+            keepPromise();
+        }
+        return answer;
     }
 
     /**
@@ -240,8 +280,8 @@ abstract class VotingNode extends NodeImpl {
         internals.preVote();
     }
 
-    /** Waits for two periods of the election timer, so that the timer fires between two of its restarts. */
-    private boolean isLeaderless() {
+    /** Returns whether no leader was heard for two periods of the election timer, so that it fires between restarts. */
+    boolean isLeaderless() {
         long periodMillis =
                 (long) getOptions().getElectionTimeoutMs() + getRaftOptions().getMaxElectionDelayMs();
         return getNodeState() == State.STATE_FOLLOWER

@@ -14,6 +14,9 @@
  * <p>{@link dev.varve.replication.raft.RaftEntries} and {@link dev.varve.replication.raft.Configurations} only convert
  * between JRaft's entries and ours.
  *
+ * <p>{@link dev.varve.replication.raft.VotingNode} and {@link dev.varve.replication.raft.RaftNode} correct JRaft's
+ * node. {@link dev.varve.replication.raft.Shortcuts} spares it changes of threads.
+ *
  * <p>Threads: JRaft appends and truncates on its disk thread, applies on its state machine's thread, and reads the log
  * from any thread. A failure of the log, the vote or the state stops the node: it steps down, and must be reopened.
  */

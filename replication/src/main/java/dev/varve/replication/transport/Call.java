@@ -31,6 +31,12 @@ record Call(
         boolean isStillAwaited();
     }
 
+    /** A callback that may take a {@link Shortcut}. */
+    interface Quick extends InvokeCallback {
+        /** Called first, also after a failure. If it returns false, {@link #complete} follows on another thread. */
+        boolean tryComplete(@Nullable Object answer);
+    }
+
     /** Returns whether the call has timed out. */
     boolean isLate(long nowNanos) {
         return nowNanos - deadlineNanos >= 0 && !(callback instanceof Patient patient && patient.isStillAwaited());
@@ -43,6 +49,9 @@ record Call(
 
     /** Ends the call. Must be called exactly once. */
     void complete(@Nullable Object answer, @Nullable Throwable failure) {
+        if (callback instanceof Quick quick && quick.tryComplete(answer)) {
+            return;
+        }
         Executor own = callback.executor();
         if (own != null) {
             try {

@@ -22,6 +22,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -39,6 +40,9 @@ public final class NettyRpcClient implements RpcClient {
 
     /** The newest endpoint that JRaft used for each peer, by name. */
     private final Map<String, Endpoint> endpoints = new ConcurrentHashMap<>();
+
+    /** The answers that wait for a thread, or are being handled by one. */
+    private final AtomicInteger queuedAnswers = new AtomicInteger();
 
     private volatile @Nullable RaftTransport transport;
     private volatile boolean stopped;
@@ -184,21 +188,62 @@ public final class NettyRpcClient implements RpcClient {
                 message);
         RaftTransport.LargeMessages large = sender.largeMessages;
         if (frame.readableBytes() < large.bytesMin()) {
-            sender.send(
-                    link(endpoint),
-                    frame,
-                    timeoutMillis,
-                    isHeartbeat(message) ? new InOrder(callback, sender) : callback);
+            InvokeCallback queued = isHeartbeat(message) ? new InOrder(callback, sender) : callback;
+            sender.send(link(endpoint), frame, timeoutMillis, new Answered(endpoint, message, callback, queued));
             return;
         }
         LongConsumer counter = large.counter();
         int bytes = frame.readableBytes();
         counter.accept(bytes);
         try {
-            sender.send(link(endpoint), frame, timeoutMillis, new Counted(callback, counter, bytes));
+            InvokeCallback counted = new Counted(callback, counter, bytes);
+            sender.send(link(endpoint), frame, timeoutMillis, new Answered(endpoint, message, counted, counted));
         } catch (RemotingException | RuntimeException e) {
             sender.scheduleOnWorker(() -> counter.accept(-bytes), 0); // JRaft holds a lock here.
             throw e;
+        }
+    }
+
+    /**
+     * Offers an answer to the {@link Shortcut}, unless an earlier one waits for its thread or is being handled. So the
+     * answers keep their order, and no two answers to heartbeats are handled at once; see {@link InOrder}.
+     */
+    private final class Answered implements Call.Quick {
+        private final Endpoint peer;
+        private final Message request;
+        private final InvokeCallback direct;
+        private final InvokeCallback queued;
+
+        Answered(Endpoint peer, Message request, InvokeCallback direct, InvokeCallback queued) {
+            this.peer = peer;
+            this.request = request;
+            this.direct = direct;
+            this.queued = queued;
+        }
+
+        @Override
+        public boolean tryComplete(@Nullable Object answer) {
+            if (answer instanceof Message message
+                    && queuedAnswers.get() == 0
+                    && transport().shortcut.tryAnswer(peer, request, message, () -> direct.complete(answer, null))) {
+                return true;
+            }
+            queuedAnswers.incrementAndGet();
+            return false;
+        }
+
+        @Override
+        public void complete(@Nullable Object result, @Nullable Throwable error) {
+            try {
+                queued.complete(result, error);
+            } finally {
+                queuedAnswers.decrementAndGet();
+            }
+        }
+
+        @Override
+        public @Nullable Executor executor() {
+            return queued.executor();
         }
     }
 

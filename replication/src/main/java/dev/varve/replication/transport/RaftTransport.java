@@ -60,6 +60,9 @@ public final class RaftTransport implements AutoCloseable {
     /** See {@link #limitApart}; -1 for no message. */
     volatile int limitedApart = -1;
 
+    /** See {@link #take}. */
+    volatile Shortcut shortcut = Shortcut.NONE;
+
     private final boolean ownsNetwork;
     private final AtomicBoolean closed = new AtomicBoolean();
 
@@ -271,8 +274,12 @@ public final class RaftTransport implements AutoCloseable {
 
     /** Runs a task on the event loop after a delay. The task must not block. */
     public void schedule(Runnable task, long delayMillis) {
+        scheduleNanos(task, TimeUnit.MILLISECONDS.toNanos(delayMillis));
+    }
+
+    private void scheduleNanos(Runnable task, long delayNanos) {
         try {
-            var _ = network.loop.schedule(ifOpen(task), delayMillis, TimeUnit.MILLISECONDS);
+            var _ = network.loop.schedule(ifOpen(task), delayNanos, TimeUnit.NANOSECONDS);
         } catch (RejectedExecutionException e) {
             logger.debug("the transport is closed; dropped a delayed task", e);
         }
@@ -280,7 +287,7 @@ public final class RaftTransport implements AutoCloseable {
 
     /**
      * Runs a task at once, and then again and again on the event loop. The task must not block. If it fails, it is run
-     * again all the same.
+     * again all the same. It runs at the multiples of its pause, so the tasks of all replicas share their wake-ups.
      *
      * @param ended returns true when the task must not be run any more
      * @param pauseMillis the time between two runs
@@ -296,7 +303,9 @@ public final class RaftTransport implements AutoCloseable {
         } catch (RuntimeException e) {
             logger.error("unexpected error in a regular task; trying again soon", e);
         }
-        schedule(() -> repeat(ended, pauseMillis, task), pauseMillis);
+        long period = TimeUnit.MILLISECONDS.toNanos(pauseMillis);
+        long untilTick = period - Math.floorMod(network.ticker.nanos(), period);
+        scheduleNanos(() -> repeat(ended, pauseMillis, task), untilTick < period / 2 ? untilTick + period : untilTick);
     }
 
     /** Like {@link #repeat}, on a worker. A run is left out while the workers are overloaded. */
@@ -333,6 +342,11 @@ public final class RaftTransport implements AutoCloseable {
             link.connectSoon();
         }
         return ready;
+    }
+
+    /** Lets the event loop offer this group's Raft messages to a shortcut from now on. */
+    public void take(Shortcut newShortcut) {
+        shortcut = newShortcut;
     }
 
     /** Returns a gauge of the heap that the large requests of the whole node take until they are answered. */

@@ -1,5 +1,7 @@
 package dev.varve.replication.transport;
 
+import static java.util.Objects.requireNonNull;
+
 import com.alipay.sofa.jraft.rpc.Connection;
 import com.alipay.sofa.jraft.rpc.RpcContext;
 import com.alipay.sofa.jraft.rpc.RpcProcessor;
@@ -25,6 +27,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -50,6 +53,8 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     private final Map<String, Object> attributes = new ConcurrentHashMap<>();
     /** Runs the requests that JRaft wants in order, and finally the end of the connection. */
     private final EventExecutor ordered;
+
+    private final AtomicInteger queued = new AtomicInteger();
 
     /** Completes when the peer's earlier connections have ended; null if there were none. */
     private @Nullable Future<?> before;
@@ -244,12 +249,29 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
                 answer.fail("this node does not handle " + request.getClass().getSimpleName());
                 return;
             }
-            executor(processor, answer).execute(() -> handle(processor, request, answer));
+            Runnable handling = () -> handle(processor, request, answer);
+            boolean mayPass =
+                    processor.executorSelector() == null || answer.queued().get() == 0;
+            if (!mayPass || !requireNonNull(answer.owner).shortcut.tryRequest(request, handling)) {
+                enqueue(processor, answer, handling);
+            }
         } catch (InvalidProtocolBufferException e) {
             answer.fail("cannot decode the request: " + e.getMessage());
         } catch (RejectedExecutionException e) {
             answer.fail("the node is overloaded or stopping");
         }
+    }
+
+    private void enqueue(RpcProcessor<?> processor, Answer answer, Runnable handling) {
+        AtomicInteger waiting = answer.queued();
+        executor(processor, answer).execute(() -> {
+            try {
+                handling.run();
+            } finally {
+                waiting.decrementAndGet();
+            }
+        });
+        waiting.incrementAndGet(); // Only the event loop reads it, so it may be negative until now.
     }
 
     /** Handles a call of our own in the order of the connection, like the requests that JRaft wants in order. */
@@ -331,6 +353,11 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         /** Returns the executor that keeps the order of the calls. */
         Executor ordered() {
             return shard == null ? ordered : shard.ordered;
+        }
+
+        /** Returns the number of the group's Raft requests that wait for a thread, or are being handled by one. */
+        AtomicInteger queued() {
+            return shard == null ? queued : shard.queued;
         }
 
         /** Returns the first handler that a transport has for this call, or null. */

@@ -7,6 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +25,7 @@ final class ShardCalls implements Connection {
     private static final int SMALL_BYTES = 1024;
 
     final Executor ordered;
+    final AtomicInteger queued = new AtomicInteger();
 
     private final RaftTransport owner;
     private final Runnable failAll;

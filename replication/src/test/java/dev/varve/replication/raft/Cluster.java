@@ -84,6 +84,7 @@ final class Cluster implements Closeable {
         private final String name;
         private volatile SimulatedFileSystem files = new SimulatedFileSystem();
         private volatile @Nullable ReplicaNode node;
+        private volatile RaftTransport transport;
         private volatile Heard heard = new Heard();
         private volatile Runnable beforeSync = () -> {};
 
@@ -285,6 +286,7 @@ final class Cluster implements Closeable {
                 TransportOptions.defaults(),
                 Ticker.system());
         addresses.put(member.name, transport.address());
+        member.transport = transport;
         member.heard = new Heard();
         member.node = ReplicaNode.start(
                 new ReplicaOptions(identity, founders, electionMillis, electionMillis / 2, 0, 16 << 20),
@@ -353,6 +355,10 @@ final class Cluster implements Closeable {
         Eventually.until(
                 joiner.name() + " is admitted",
                 () -> admit(leader(), joiner, votes).get());
+    }
+
+    RaftTransport transport(Member member) {
+        return member.transport;
     }
 
     /** Returns the Raft node of a running member. */

@@ -2,83 +2,79 @@ package dev.varve.replication.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
+import java.util.Queue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongPredicate;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 class CommitNoticesTest {
 
-    private final BlockingQueue<String> heartbeats = new LinkedBlockingQueue<>();
-    private final AtomicLong lastIndex = new AtomicLong();
-    private final Semaphore looked = new Semaphore(0);
-    private volatile List<CommitNotices.Follower> followers = List.of();
-    private final CommitNotices notices = new CommitNotices(
-            () -> {
-                long index = lastIndex.get();
-                looked.release();
-                return index;
-            },
-            () -> followers);
-
-    @AfterEach
-    void stop() {
-        notices.stop();
-    }
+    private final List<String> heartbeats = new ArrayList<>();
+    private final Queue<Runnable> timers = new ArrayDeque<>();
+    private long lastIndex;
+    private List<CommitNotices.Follower> followers = List.of(follower("a", _ -> true));
+    private final CommitNotices notices =
+            new CommitNotices(() -> lastIndex, () -> followers, (task, _) -> timers.add(task));
 
     private CommitNotices.Follower follower(String name, LongPredicate has) {
-        return new CommitNotices.Follower() {
-            @Override
-            public boolean has(long index) {
-                return has.test(index);
-            }
-
-            @Override
-            public void sendHeartbeat() {
-                heartbeats.add(name + " at " + lastIndex.get());
-            }
-        };
+        return index -> has.test(index) && heartbeats.add(name + " at " + index);
     }
 
-    private String nextHeartbeat() throws InterruptedException {
-        return String.valueOf(heartbeats.poll(1, TimeUnit.MINUTES));
+    private void commit(long index) {
+        lastIndex = Math.max(lastIndex, index);
+        notices.committed(index);
+    }
+
+    private void runTimers() {
+        for (int i = 0; i < 100 && !timers.isEmpty(); i++) {
+            timers.remove().run();
+        }
+        assertThat(timers).as("the timers of a quiet leader").isEmpty();
     }
 
     @Test
-    void eachFollowerIsToldOnceItHasTheEntry() throws InterruptedException {
+    void eachFollowerIsToldOnceItHasTheEntry() {
         AtomicLong questions = new AtomicLong();
         followers = List.of(
                 follower("dead", _ -> false),
                 follower("slow", _ -> questions.incrementAndGet() > 3),
                 follower("quick", _ -> true));
-        notices.start();
-        lastIndex.set(1);
-        notices.committed(1);
-        assertThat(List.of(nextHeartbeat(), nextHeartbeat())).containsExactly("quick at 1", "slow at 1");
 
-        lastIndex.set(2);
-        notices.committed(2);
-        assertThat(List.of(nextHeartbeat(), nextHeartbeat())).containsExactly("slow at 2", "quick at 2");
+        commit(1);
+        runTimers();
+        commit(2);
+        runTimers();
+
+        assertThat(heartbeats).containsExactly("quick at 1", "slow at 1", "slow at 2", "quick at 2");
     }
 
     @Test
-    void aCommitThatAnotherEntryFollowsGetsNoNotice() throws InterruptedException {
-        followers = List.of(follower("a", _ -> true));
-        notices.start();
-        lastIndex.set(2);
-        notices.committed(1);
-        looked.acquire();
-        notices.committed(2);
-        looked.acquire();
-        assertThat(nextHeartbeat()).isEqualTo("a at 2");
+    void aCommitThatAnotherEntryFollowsGetsNoNotice() {
+        lastIndex = 2;
+        commit(1);
+        runTimers();
+        commit(2);
+        commit(3);
+        assertThat(timers).hasSize(1);
+        runTimers();
 
-        lastIndex.set(3);
-        notices.committed(3);
-        assertThat(nextHeartbeat()).isEqualTo("a at 3");
+        assertThat(heartbeats).containsExactly("a at 3");
+    }
+
+    @Test
+    void aFollowerThatWaitsGetsTheNoticeOnceAndWithoutAPause() {
+        commit(1);
+        Runnable pause = timers.remove();
+        notices.hurry();
+        runTimers();
+        assertThat(heartbeats).containsExactly("a at 1");
+
+        pause.run();
+        notices.hurry();
+        runTimers();
+        assertThat(heartbeats).containsExactly("a at 1");
     }
 }

@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.alipay.sofa.jraft.Status;
+import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
@@ -17,6 +19,7 @@ import dev.varve.testkit.SimulatedFileSystem;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
@@ -24,6 +27,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -201,6 +205,58 @@ class VotingTest {
 
             assertThat(follower.node().status().term()).isEqualTo(term);
         }
+    }
+
+    /** The request was sent before the lease began, and arrives during it. */
+    @RepeatedTest(3) // The first vote of a process is too slow to meet the lease.
+    void aVoteIsGivenOnlyWhenTheLeaseHasEnded() throws Exception {
+        try (Cluster cluster = new Cluster("promise", Cluster.CALM_MILLIS)) {
+            cluster.allowCuts();
+            Cluster.Member voter = pair(cluster);
+            ReplicaNode leader = leaseAndCutOff(cluster);
+
+            assertThat(cluster.grantsVote(voter, "x:1", TERM, NEWER_LOG)).isTrue();
+
+            assertThat(leader.isCurrentByLease()).isFalse();
+        }
+    }
+
+    @Test
+    void aCandidateAsksForVotesOnlyWhenTheLeaseHasEnded() throws Exception {
+        try (Cluster cluster = new Cluster("candidate", Cluster.CALM_MILLIS)) {
+            cluster.allowCuts();
+            Cluster.Member voter = pair(cluster);
+            RaftNode raft = cluster.raftNode(voter);
+            long term = voter.node().status().term();
+            PeerId founder = RaftSettings.peer(cluster.member("a").memberId());
+            RequestVoteResponse grant = RequestVoteResponse.newBuilder()
+                    .setTerm(term)
+                    .setGranted(true)
+                    .build();
+            ReplicaNode leader = leaseAndCutOff(cluster);
+
+            Eventually.until(
+                    "it stands",
+                    () -> { // A last heartbeat may still be on its way.
+                        raft.internals.stepDown(term, Status.OK());
+                        raft.stand();
+                        raft.handlePreVoteResponse(founder, term, grant);
+                        return voter.node().status().term() > term;
+                    });
+
+            assertThat(leader.isCurrentByLease()).isFalse();
+        }
+    }
+
+    private static ReplicaNode leaseAndCutOff(Cluster cluster) throws Exception {
+        ReplicaNode leader = cluster.member("a").node();
+        Eventually.until("the leader has a lease", () -> {
+            CompletableFuture<Boolean> ended = new CompletableFuture<>();
+            leader.readIndex(false, _ -> ended.complete(true));
+            return ended.get() && leader.isCurrentByLease();
+        });
+        cluster.cutOff(cluster.member("a"));
+        return leader;
     }
 
     /** An election takes four syncs, which is sixteen election timeouts here. */

@@ -209,12 +209,12 @@ public final class VoteFile implements Closeable {
         return new Content(newer.term, newer.votedFor, first == null || second == null ? 1 : 2);
     }
 
-    /** Returns the node's term. */
-    public synchronized long term() {
+    /** Returns the last term that is durable. Does not wait while a vote is saved. */
+    public long term() {
         return last.term;
     }
 
-    /** Returns the epoch of the node's term. Unlike {@link #term}, it does not wait while a vote is saved. */
+    /** Returns the epoch of that term. */
     public int epoch() {
         return Epochs.of(last.term);
     }

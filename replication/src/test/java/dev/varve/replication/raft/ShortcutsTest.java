@@ -1,0 +1,94 @@
+package dev.varve.replication.raft;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.alipay.sofa.jraft.util.ThreadId;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.Lock;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** The event loop does the usual work of Raft itself, but never waits for one of its locks. */
+@Tag("proof")
+@Timeout(300)
+class ShortcutsTest {
+
+    @Test
+    void theEventLoopEndsARound() throws Exception {
+        try (Cluster cluster = new Cluster("short", Cluster.CALM_MILLIS)) {
+            cluster.found();
+            put(cluster.leader(), 0).get();
+            for (Cluster.Member member : cluster.members()) {
+                Eventually.until(
+                        "the loop ends a round", () -> read(member).get().startsWith("varve-raft-io"));
+            }
+        }
+    }
+
+    @Test
+    void theEventLoopGoesOnWhileALockIsHeldAndTheEntriesKeepTheirOrder() throws Exception {
+        try (Cluster cluster = new Cluster("held", Cluster.CALM_MILLIS)) {
+            cluster.found();
+            Cluster.Member leader = cluster.leader();
+            put(leader, 0).get();
+            List<Lock> locks = new ArrayList<>();
+            cluster.members()
+                    .forEach(member -> locks.add(cluster.raftNode(member).lock(true)));
+            for (ThreadId replicator :
+                    cluster.raftNode(leader).internals.replicators().listReplicators()) {
+                locks.add(NodeInternals.lock(replicator));
+            }
+
+            List<CompletableFuture<Long>> revisions = new ArrayList<>();
+            for (Lock lock : locks) {
+                revisions.add(onOtherThread(leader, revisions.size()));
+                lock.lock();
+                try {
+                    for (int i = 0; i < 10; i++) {
+                        revisions.add(onOtherThread(leader, revisions.size()));
+                        for (Cluster.Member member : cluster.members()) {
+                            CompletableFuture<Boolean> ran = new CompletableFuture<>();
+                            Runnable onLoop = () -> {
+                                var _ = read(member);
+                                ran.complete(true);
+                            };
+                            cluster.transport(member).schedule(onLoop, 2);
+                            ran.get();
+                        }
+                    }
+                } finally {
+                    lock.unlock();
+                }
+                revisions.add(put(leader, revisions.size()));
+                revisions.getLast().get();
+            }
+
+            assertThat(revisions.stream().map(CompletableFuture::join)).isSorted();
+            cluster.awaitSame();
+            cluster.assertLogsAreTheSame();
+        }
+    }
+
+    /** The thread of the test would pass the lock that it holds. */
+    private static CompletableFuture<Long> onOtherThread(Cluster.Member leader, int number) throws Exception {
+        return CompletableFuture.supplyAsync(() -> List.of(put(leader, number)))
+                .get()
+                .getFirst();
+    }
+
+    private static CompletableFuture<Long> put(Cluster.Member leader, int number) {
+        return Cluster.put(leader.node(), ("k" + number).getBytes(UTF_8), new byte[1]);
+    }
+
+    /** Returns the name of the thread that has ended the round. */
+    private static CompletableFuture<String> read(Cluster.Member member) {
+        CompletableFuture<String> thread = new CompletableFuture<>();
+        member.node()
+                .readIndex(false, _ -> thread.complete(Thread.currentThread().getName()));
+        return thread;
+    }
+}
