@@ -7,6 +7,7 @@ import dev.varve.server.http.HttpListener;
 import dev.varve.server.metrics.Gauge;
 import dev.varve.server.metrics.LogSyncMetrics;
 import dev.varve.server.metrics.MetricsPage;
+import dev.varve.server.metrics.Totals;
 import dev.varve.server.metrics.WaitMetrics;
 import dev.varve.server.net.EventLoops;
 import dev.varve.server.net.NetworkContext;
@@ -165,7 +166,7 @@ final class ClientPorts {
         ScriptKill.answer(admin.questions(), scripts);
         Findings findings =
                 new Findings(served, admin, backups, insight.checks(), insight::failures, options, environment);
-        loops.repeat(findings::sample, Findings.SAMPLE_MILLIS);
+        loops.repeat(() -> findings.sample(() -> Totals.of(loops.metrics(), syncs)), Findings.SAMPLE_MILLIS);
         ShardReads reads = new ShardReads(
                 served, pool, options.readThreads(), loops.network().memory().large());
         reads.answerOthers(scripts, audit);

@@ -1,6 +1,7 @@
 package dev.varve.server;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
+import dev.varve.commands.Consistency;
 import dev.varve.commands.users.Secret;
 import dev.varve.commands.users.User;
 import dev.varve.storage.StoreOptions;
@@ -52,6 +53,7 @@ import org.jspecify.annotations.Nullable;
  * @param minLevel the level to which this node raises the store or the cluster, as soon as all members allow it
  * @param zone the place whose machines may fail together, such as a rack. The replicas of a shard get different ones.
  *     Default: empty, for none
+ * @param readsByLease whether reads rely on the leader's lease, unless they ask for something else
  */
 public record ServerOptions(
         Path data,
@@ -78,7 +80,8 @@ public record ServerOptions(
         boolean warmUp,
         int maxLevel,
         int minLevel,
-        String zone) {
+        String zone,
+        boolean readsByLease) {
 
     private static final int THREADS_MAX = 1024;
     private static final long REQUEST_MEMORY_BYTES_MIN = 32L << 20;
@@ -194,6 +197,11 @@ public record ServerOptions(
         return Math.max(store.maxValueBytes(), 2L * store.maxBatchBytes());
     }
 
+    /** Returns the consistency of a read that names none. Only from its level on do all voters keep a lease safe. */
+    public Consistency readsAt(int level) {
+        return readsByLease && level >= ClusterLevel.VERSION_0_5 ? Consistency.LEASE : Consistency.LINEARIZABLE;
+    }
+
     private static void bounds(String name, long value, long min, long max) {
         if (value < min || value > max) {
             throw new IllegalArgumentException(name + " is " + value + ", but must lie between " + min + " and " + max);
@@ -227,6 +235,7 @@ public record ServerOptions(
         private int maxLevel = Integer.MAX_VALUE;
         private int minLevel;
         private String zone = "";
+        private boolean readsByLease;
 
         private Builder(Path data) {
             this.data = data;
@@ -370,6 +379,12 @@ public record ServerOptions(
             return this;
         }
 
+        @CanIgnoreReturnValue
+        public Builder readsByLease(boolean wanted) {
+            readsByLease = wanted;
+            return this;
+        }
+
         /**
          * The options.
          *
@@ -406,7 +421,8 @@ public record ServerOptions(
                     warmUp,
                     maxLevel,
                     minLevel,
-                    zone);
+                    zone,
+                    readsByLease);
         }
     }
 }

@@ -147,7 +147,7 @@ public final class VarveServer implements AutoCloseable {
             Consumer<ShardHost> shards = host -> Shards.install(
                     host, ofStore, sharedReads, options.readThreads(), shardWaits, options.zone(), journal.events());
             served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting, shards);
-            everySecond(ports.loops(), served, redis, levels);
+            everySecond(ports.loops(), served, redis, options, levels);
             if (options.minLevel() > 0) {
                 new MinLevel(options.minLevel(), served, ports.loops()).raise();
             }
@@ -191,11 +191,13 @@ public final class VarveServer implements AutoCloseable {
     }
 
     /** Does the small periodic tasks now, and then until the ports are closed. */
-    private static void everySecond(EventLoops loops, ServedStore served, Scripts scripts, IntConsumer levels) {
+    private static void everySecond(
+            EventLoops loops, ServedStore served, Scripts scripts, ServerOptions options, IntConsumer levels) {
         try {
             HeapBudget heap = HeapBudget.of(served.replica().store()); // It ends with the last store of the node.
             loops.network().memory().shareHeap(heap);
             scripts.shareHeap(heap);
+            loops.network().setReads(options.readsAt(served.replica().level()));
             served.users().known().uses().sweep();
             if (served.replica().store().revision() > 0) { // A new store gets its level with its first write.
                 levels.accept(served.replica().level());
@@ -203,7 +205,7 @@ public final class VarveServer implements AutoCloseable {
         } catch (StoreException e) {
             logger.debug("The store is being replaced", e);
         }
-        loops.later(() -> everySecond(loops, served, scripts, levels), TimeUnit.SECONDS.toMillis(1));
+        loops.later(() -> everySecond(loops, served, scripts, options, levels), TimeUnit.SECONDS.toMillis(1));
     }
 
     /** The address of the HTTP port. */

@@ -213,6 +213,21 @@ public final class ServeCommand implements Callable<Integer> {
                             + " open the data again. Level 8 makes writes with a time to live faster. Default: 0.")
     private int minLevel;
 
+    /** The values of {@code --reads}. */
+    private enum Reads {
+        LINEARIZABLE,
+        LEASE
+    }
+
+    @Option(
+            names = "--reads",
+            paramLabel = "linearizable|lease",
+            description =
+                    "How a node of a cluster confirms reads, on both ports. With 'linearizable' each read waits for a"
+                            + " majority. With 'lease' the leader answers alone, which is faster, but can return old values"
+                            + " if its clock stops or runs 10%% slow. 'lease' needs level 9. Default: linearizable.")
+    private Reads reads = Reads.LINEARIZABLE;
+
     @Option(
             names = "--memory",
             paramLabel = "SIZE",
@@ -443,6 +458,7 @@ public final class ServeCommand implements Callable<Integer> {
                     .maxLevel(maxLevel)
                     .minLevel(minLevel)
                     .zone(zone)
+                    .readsByLease(reads == Reads.LEASE)
                     .firstAdministrator(firstAdmin == null ? null : FirstAdminFile.read(firstAdmin, data))
                     .closedWithoutUsers(firstAdmin != null)
                     .warmUp(Boolean.getBoolean("varve.warm-up"));

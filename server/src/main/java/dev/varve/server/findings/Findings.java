@@ -17,6 +17,7 @@ import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.server.ServerOptions;
+import dev.varve.server.metrics.Totals;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
 import dev.varve.service.admin.ClusterAdmin;
@@ -41,6 +42,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.DoubleSupplier;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -91,6 +93,7 @@ public final class Findings {
     private final Exposure exposure;
     private final RecentSyncs syncs;
     private final CommitHistory commits = new CommitHistory();
+    private final ReadChecks reads = new ReadChecks();
 
     /** The last check of this node. Requests share it while it runs, so a disk that hangs blocks only one thread. */
     @GuardedBy("this")
@@ -131,8 +134,12 @@ public final class Findings {
         return (report == null ? "{}" : report.toJson()).getBytes(UTF_8);
     }
 
-    /** Records how far the cluster has committed, by which lagging nodes are found. */
-    public void sample() {
+    /**
+     * Records how far the cluster has committed, by which lagging nodes are found, and how long reads have waited.
+     *
+     * @param requests returns the counts of this node since its start
+     */
+    public void sample(Supplier<Totals> requests) {
         if (options.cluster() == null) {
             return;
         }
@@ -142,6 +149,10 @@ public final class Findings {
                     .mapToLong(ClusterStatus.Member::commitIndex)
                     .max()
                     .orElse(0));
+            Totals totals = requests.get();
+            long roundNanos =
+                    served.replicas().stream().mapToLong(Replica::roundNanos).sum();
+            reads.add(totals.count(Totals.Timed.READS), totals.readNanos(), roundNanos);
         } catch (StoreException e) {
             commits.add(0); // The store is being replaced.
         }
@@ -301,6 +312,10 @@ public final class Findings {
                 node, options.cluster() != null, admin.damage().places()));
         found.addAll(StoreChecks.comparison(node, admin.lastComparison()));
         found.addAll(StoreChecks.requests(node, failures.getAsDouble()));
+        if (options.cluster() != null) {
+            found.addAll(
+                    reads.check(node, options.readsByLease(), served.replica().level()));
+        }
         ShardHost host = served.shards();
         if (host != null) {
             found.addAll(ShardChecks.prepared(node, host.oldestPrepared()));

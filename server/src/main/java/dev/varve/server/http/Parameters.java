@@ -33,6 +33,7 @@ final class Parameters {
     private final Endpoints.Resource resource;
     private final long deadlineNanos;
     private final SizeLimits limits;
+    private final Consistency usual;
     private byte @Nullable [] key;
     private @Nullable RangeQuery range;
 
@@ -40,13 +41,16 @@ final class Parameters {
      * @param resource what the path of the request names
      * @param deadlineNanos when the request must be answered
      * @param limits the largest keys and values
+     * @param usual the consistency of a read that names none
      */
     Parameters(
             RequestHead head,
             QueryParameters query,
             Endpoints.Resource resource,
             long deadlineNanos,
-            SizeLimits limits) {
+            SizeLimits limits,
+            Consistency usual) {
+        this.usual = usual;
         this.head = head;
         this.query = query;
         this.resource = resource;
@@ -249,7 +253,7 @@ final class Parameters {
         RevisionToken least = revision == null ? null : revision(revision);
         String text = query.optionalText(QueryParameters.CONSISTENCY);
         Consistency consistency = switch (text) {
-            case null -> least == null ? Consistency.LINEARIZABLE : Consistency.STALE;
+            case null -> least == null ? usual : Consistency.STALE;
             case "linearizable" -> Consistency.LINEARIZABLE;
             case "lease" -> Consistency.LEASE;
             case "stale" -> Consistency.STALE;
@@ -257,7 +261,7 @@ final class Parameters {
                 throw new ProblemException(
                         ErrorCode.MALFORMED_PARAMETER,
                         "The query parameter \"consistency\" has an unknown value.",
-                        "Give linearizable, lease or stale, or leave it out for linearizable.");
+                        "Give linearizable, lease or stale, or leave it out for the server's default.");
         };
         return new ReadTerms(consistency, least, known, deadlineNanos);
     }

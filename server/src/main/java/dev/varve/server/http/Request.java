@@ -1,5 +1,6 @@
 package dev.varve.server.http;
 
+import dev.varve.commands.Consistency;
 import dev.varve.protocol.AcceptHeader;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
@@ -59,6 +60,7 @@ record Request(
             long nowNanos,
             long timeoutNanosDefault,
             SizeLimits limits,
+            Consistency reads,
             Authentication authentication) {
         Endpoints.Resource resource = Endpoints.at(head.method(), head.path());
         Caller sender = isOpen(head, resource)
@@ -113,7 +115,7 @@ record Request(
                         ? timeoutNanosDefault
                         : ParameterText.timeout(QueryParameters.TIMEOUT, timeout)
                                 .toNanos());
-        Parameters parameters = new Parameters(head, query, resource, deadlineNanos, limits);
+        Parameters parameters = new Parameters(head, query, resource, deadlineNanos, limits, reads);
         Endpoint.Handler handler = endpoint.parse(parameters);
         if (sender != null) {
             parameters.checkRights(sender, endpoint.permission());

@@ -149,7 +149,13 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
         Request understood;
         try {
             checkHost(decoded.headers().get(HttpHeaderNames.HOST));
-            understood = Request.of(head, now, connection.requestNanos(), server.limits(), connection.authentication());
+            understood = Request.of(
+                    head,
+                    now,
+                    connection.requestNanos(),
+                    server.limits(),
+                    connection.loop().network().reads(),
+                    connection.authentication());
         } catch (ProblemException e) {
             refuseBeforeBody(head, refused(head, now), e.problem());
             return;

@@ -14,7 +14,8 @@ public final class Totals {
     // Where each part begins in the array of counts. It starts with the requests of each kind.
     private static final int ERRORS = KINDS.length;
     private static final int REFUSALS = ERRORS + 1;
-    private static final int HISTOGRAMS = REFUSALS + 1;
+    private static final int READ_NANOS = REFUSALS + 1;
+    private static final int HISTOGRAMS = READ_NANOS + 1;
 
     /** The things whose latency is measured. */
     public enum Timed {
@@ -60,6 +61,7 @@ public final class Totals {
             return;
         }
         counts[kind.ordinal()] += requests;
+        counts[READ_NANOS] += timed == Timed.READS ? operation.nanos() : 0;
         for (ErrorCode code : CODES) {
             if (!isExpected(kind, code)) {
                 counts[isServersFault(code) ? ERRORS : REFUSALS] += operation.count(code);
@@ -105,6 +107,11 @@ public final class Totals {
     /** The requests that were wrong or not allowed. */
     public long refusals() {
         return counts[REFUSALS];
+    }
+
+    /** The sum of the latencies of all reads. */
+    public long readNanos() {
+        return counts[READ_NANOS];
     }
 
     public long count(Timed timed) {

@@ -1,5 +1,6 @@
 package dev.varve.server.net;
 
+import dev.varve.commands.Consistency;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.server.Timeouts;
 import dev.varve.server.metrics.Gauge;
@@ -26,6 +27,7 @@ public final class NetworkContext {
     private final AtomicLong lastTenant;
 
     private volatile boolean draining;
+    private volatile Consistency reads = Consistency.LINEARIZABLE;
 
     /**
      * Creates the context of one server.
@@ -44,6 +46,15 @@ public final class NetworkContext {
         this.lastTenant = new AtomicLong((wallClock.millis() << 20) ^ (ticker.getAsLong() & 0xFFFFF));
         this.anonymousClients = new AnonymousClients(wallClock);
         this.traffic = new Traffic(ticker, wallClock);
+    }
+
+    /** The consistency of a read that names none. */
+    public Consistency reads() {
+        return reads;
+    }
+
+    public void setReads(Consistency consistency) {
+        reads = consistency;
     }
 
     Timeouts timeouts() {

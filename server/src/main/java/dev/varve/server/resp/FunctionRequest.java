@@ -1,6 +1,5 @@
 package dev.varve.server.resp;
 
-import dev.varve.commands.Consistency;
 import dev.varve.commands.functions.Libraries;
 import dev.varve.commands.functions.Library;
 import dev.varve.commands.functions.LibraryChange;
@@ -43,7 +42,7 @@ final class FunctionRequest extends PendingRead implements ResultsReader {
     }
 
     void start() {
-        start(connection().readsOwnCopy() ? Consistency.STALE : Consistency.LINEARIZABLE);
+        start(connection().reads());
     }
 
     @Override

@@ -80,7 +80,7 @@ class PipedCommand extends RespConnection.Reply {
         boolean isRead = watched.isEmpty() && direct.onlyReads();
         // A stale replica of a shard could return a value whose invalidation has passed.
         boolean mayBeStale = isRead && connection.readsOwnCopy() && connection.tracking() == null;
-        this.consistency = mayBeStale ? Consistency.STALE : Consistency.LINEARIZABLE;
+        this.consistency = mayBeStale ? Consistency.STALE : connection.currentReads();
         this.onlyReads = isRead || (!caller.has(Permission.WRITE) && !namesChanges(direct));
         this.direct = onlyReads && !watched.isEmpty() ? ifUnchanged(direct, watched) : direct;
         this.submitted = this.direct;

@@ -1,5 +1,6 @@
 package dev.varve.server.resp;
 
+import dev.varve.commands.Consistency;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
@@ -110,6 +111,16 @@ final class RespConnection extends Connection {
     /** Returns whether reads may be stale now, because the client has sent {@code READONLY}. */
     boolean readsOwnCopy() {
         return session.readsOwnCopy() && !server.isClusterMaster();
+    }
+
+    /** Returns the consistency of a read that must see all answered writes. */
+    Consistency currentReads() {
+        return loop().network().reads();
+    }
+
+    /** Returns the consistency of a read that {@code READONLY} concerns. */
+    Consistency reads() {
+        return readsOwnCopy() ? Consistency.STALE : currentReads();
     }
 
     /** The commands of an open transaction. */

@@ -1,6 +1,5 @@
 package dev.varve.server.resp;
 
-import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.Database;
@@ -73,7 +72,7 @@ final class ScanCommands {
         }
 
         final void start() {
-            start(consistency(connection()));
+            start(connection().reads());
         }
 
         @Override
@@ -116,10 +115,6 @@ final class ScanCommands {
     private static List<KeyRange> rangesOf(RespConnection connection, Database database, byte[] prefix) {
         boolean whole = database.number() == 0 && !connection.server().keys().hasRedisLevel();
         return (whole ? Database.of(0, 1) : database).ranges(prefix);
-    }
-
-    private static Consistency consistency(RespConnection connection) {
-        return connection.readsOwnCopy() ? Consistency.STALE : Consistency.LINEARIZABLE;
     }
 
     private static long memoryOf(byte[] key) {
@@ -251,7 +246,7 @@ final class ScanCommands {
     }
 
     static void dbsize(RespConnection connection, Request request, Arguments arguments) {
-        new Size(connection, request).start(consistency(connection));
+        new Size(connection, request).start(connection.reads());
     }
 
     private static final class Size extends PendingRead implements CountsReader {

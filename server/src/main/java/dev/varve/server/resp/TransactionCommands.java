@@ -1,6 +1,5 @@
 package dev.varve.server.resp;
 
-import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.redis.Arguments;
@@ -54,7 +53,7 @@ final class TransactionCommands {
         if (queue.isOpen()) {
             throw new CommandException("ERR WATCH inside MULTI is not allowed");
         }
-        new Watch(connection, request, arguments.keysFrom(1)).start(Consistency.LINEARIZABLE);
+        new Watch(connection, request, arguments.keysFrom(1)).start(connection.currentReads());
     }
 
     private static final class Watch extends PendingRead implements ResultsReader {

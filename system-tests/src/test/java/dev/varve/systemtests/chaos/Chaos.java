@@ -316,6 +316,9 @@ final class Chaos {
     private List<String> command(String node, List<String> arguments) {
         List<String> options = jvmOptions(node, arguments);
         List<String> line = new ArrayList<>(arguments);
+        if (node.hashCode() % 2 == 0) { // Each run has both kinds of reads.
+            line.add("--reads=lease");
+        }
         if (plan.shards()) {
             // More nodes share the processors.
             options.addAll(

@@ -188,7 +188,7 @@ final class ChaosClient implements Runnable {
         if (onlyReads || random.nextInt(50) == 0) {
             node = random.nextInt(urls.size());
         }
-        String consistency = random.nextInt(5) == 0 ? "lease" : "linearizable";
+        String consistency = random.nextBoolean() ? "lease" : "linearizable";
         StoreClient.Terms terms = new StoreClient.Terms(consistency, onlyReads ? READER_TIMEOUT : StoreClient.TIMEOUT);
         StoreClient.Answer answer = chaos.http().send(urls.get(node), operation, key, terms);
         if (answer.trouble() != null) {

@@ -129,6 +129,7 @@ final class Machine {
                 .resp(new Address(HOST, respPort))
                 .cluster(cluster)
                 .store(SIZES)
+                .readsByLease(name.charAt(0) % 2 == 1) // Each trial has both kinds of reads.
                 .eventLoops(1)
                 .readThreads(2);
     }

@@ -1,0 +1,50 @@
+package dev.varve.server.findings;
+
+import static dev.varve.server.findings.ChecksTest.found;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.commands.Consistency;
+import dev.varve.server.ServerOptions;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+
+class ReadChecksTest {
+
+    private static ReadChecks after(long reads, long readNanos, long roundNanos) {
+        ReadChecks checks = new ReadChecks();
+        checks.add(7, 7000, 7000);
+        checks.add(7 + reads, 7000 + readNanos, 7000 + roundNanos);
+        return checks;
+    }
+
+    @Test
+    void aLeaseIsSuggestedWithItsAssumptionWhereRoundsTakeMostOfTheTime() {
+        ReadChecks checks = after(1000, 100_000, 80_000);
+        assertThat(found(checks.check("a", false, 9))).containsExactly("note read-rounds a");
+        assertThat(checks.check("a", false, 9).getFirst().message()).contains("80 %");
+        assertThat(checks.check("a", false, 9).getFirst().remedy())
+                .contains("--reads=lease", "clock")
+                .doesNotContain("--min-level");
+        assertThat(checks.check("a", false, 8).getFirst().remedy()).contains("--min-level 9");
+
+        assertThat(checks.check("a", true, 9)).isEmpty();
+        assertThat(after(999, 100_000, 80_000).check("a", false, 9)).isEmpty();
+        assertThat(after(1000, 100_000, 50_000).check("a", false, 9)).isEmpty();
+        for (int second = 0; second < 60; second++) {
+            checks.add(1007, 107_000, 87_000);
+        }
+        assertThat(checks.check("a", false, 9)).as("a minute later").isEmpty();
+    }
+
+    @Test
+    void belowItsLevelTheOptionMakesRoundsAndNamesTheRemedy() {
+        ServerOptions byLease =
+                ServerOptions.builder(Path.of("data")).readsByLease(true).build();
+        assertThat(byLease.readsAt(8)).isEqualTo(Consistency.LINEARIZABLE);
+        assertThat(byLease.readsAt(9)).isEqualTo(Consistency.LEASE);
+        assertThat(ServerOptions.builder(Path.of("data")).build().readsAt(9)).isEqualTo(Consistency.LINEARIZABLE);
+
+        assertThat(found(new ReadChecks().check("a", true, 8))).containsExactly("warning lease-level a");
+        assertThat(new ReadChecks().check("a", true, 8).getFirst().remedy()).contains("--min-level 9");
+    }
+}
