@@ -15,13 +15,34 @@ import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 
 /**
- * Draws members of a hash, set or sorted set. A draw takes one of the first few members after a random checksum, which
- * is nearly uniform. If the draws would read as many rows as there are, one pass draws exactly uniformly.
+ * Draws members of a hash, set or sorted set, each with the same chance. It takes the cheapest of three ways:
+ *
+ * <ul>
+ * <li><b>One pass</b>, if the draws would read about as many rows as there are.
+ * <li><b>A random rank</b>, in a collection whose members are quickly counted.
+ * <li><b>A random slot in a random window of checksums</b>, until a slot has a member. Each member lies in equally many
+ * windows, and has one slot in each. So this is fair as long as no window has more members than slots.
+ * </ul>
  */
 final class RandomMembers {
 
-    /** A draw chooses among so many neighbours, which evens out the gaps between checksums. */
-    private static final int NEIGHBOURS = 8;
+    /** The first rank reads the members before it. So a larger collection is drawn from by windows. */
+    private static final int RANKED_MEMBERS_MAX = 10_000;
+
+    /** A window has so many members on average. */
+    private static final int WINDOW_MEMBERS = 8;
+
+    /** Among random checksums, one window in 30 billion has more members. */
+    private static final int WINDOW_SLOTS = 32;
+
+    /** Ranks take over after so many empty slots. That takes crowded checksums, or 10^16 draws. */
+    private static final int WINDOWS_MAX = 128;
+
+    /** A draw takes about as long as one pass needs for so many rows. */
+    private static final int DRAW_ROWS = 64;
+
+    /** With repetition, one pass keeps all members in memory. It may keep so many for each draw. */
+    private static final int KEPT_ROWS = 16;
 
     /** What an empty name takes in a reply. */
     private static final int REPLY_BYTES_MIN = 6;
@@ -29,11 +50,13 @@ final class RandomMembers {
     private final KeyView view;
     private final RandomGenerator random;
     private final NamedCollection members;
+    private boolean usesRanks;
 
     RandomMembers(KeyView view, NamedCollection members) {
         this.view = view;
         this.random = view.random();
         this.members = members;
+        this.usesRanks = members.size() <= RANKED_MEMBERS_MAX;
     }
 
     /**
@@ -86,13 +109,13 @@ final class RandomMembers {
     List<Row> distinct(long count) {
         if (count == 0) {
             return List.of();
-        } else if (prefersOnePass(count)) {
+        } else if (prefersOnePass(count, DRAW_ROWS)) {
             return sample(count);
         }
         List<Row> drawn = new ArrayList<>();
         Set<String> seen = new HashSet<>();
         for (long draws = 0; drawn.size() < count; draws++) {
-            if (draws > 4 * count + NEIGHBOURS) { // Names with equal checksums hide each other from draws.
+            if (draws > 4 * count + WINDOW_SLOTS) { // Names with equal checksums hide each other in windows.
                 return sample(count);
             }
             Row row = draw();
@@ -106,22 +129,27 @@ final class RandomMembers {
 
     /** Draws so many times. A member may be drawn again. */
     private void repeated(long count, Consumer<Row> drawn) {
-        List<Row> all = prefersOnePass(count) ? sample(members.size()) : List.of();
+        List<Row> all = prefersOnePass(count, KEPT_ROWS) ? sample(members.size()) : List.of();
         for (long i = 0; i < count; i++) {
             view.spend(1);
             drawn.accept(all.isEmpty() ? draw() : all.get(random.nextInt(all.size())));
         }
     }
 
-    private boolean prefersOnePass(long count) {
-        return members.isSmall() || count >= members.size() / (2 * NEIGHBOURS);
+    private boolean prefersOnePass(long count, int rowsOfDraw) {
+        return members.isSmall() || count >= members.size() / rowsOfDraw;
     }
 
     private Row draw() {
-        int[] skipped = {random.nextInt(NEIGHBOURS)};
-        List<Row> found = new ArrayList<>(1);
-        members.visitFrom(random.nextInt(), row -> skipped[0]-- > 0 || !found.add(members.row(row.suffix())));
-        return found.getFirst();
+        long checksums = Math.ceilDiv(WINDOW_MEMBERS * NamedCollection.CHECKSUMS, members.size());
+        for (int windows = 0; !usesRanks; usesRanks = ++windows == WINDOWS_MAX) {
+            long first = random.nextLong(NamedCollection.CHECKSUMS);
+            byte[] suffix = members.suffixIn(first, checksums, random.nextInt(WINDOW_SLOTS));
+            if (suffix != null) {
+                return members.row(suffix);
+            }
+        }
+        return members.row(members.suffixAtRandom(random));
     }
 
     /** Takes each member with the chance that is still needed (Knuth's algorithm S). */

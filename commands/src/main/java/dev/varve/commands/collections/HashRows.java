@@ -7,7 +7,9 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Supplier;
+import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -272,6 +274,22 @@ public final class HashRows implements Rows {
             rows.forEach(ofFields(visitor));
         } else {
             scan(new byte[] {FIELD}, new byte[] {FIELD + 1}, false, visitor);
+        }
+    }
+
+    /**
+     * Returns the suffix of a field, each with the same chance. The counts for ranks include overdue fields, so it
+     * draws again after one of these. The hash must not be {@linkplain #isEmpty empty}.
+     *
+     * @param from with {@code to}, a range around all fields
+     */
+    public byte[] fieldAtRandom(byte[] from, byte[] to, RandomGenerator random) {
+        while (true) {
+            long rank = random.nextLong(rows.count() - 2 * expiring);
+            byte[] suffix = Objects.requireNonNull(rows.suffixAt(from, to, false, rank), "a field is missing");
+            if (!isOverdue(suffix)) {
+                return suffix;
+            }
         }
     }
 

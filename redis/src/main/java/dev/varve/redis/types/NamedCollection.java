@@ -1,16 +1,23 @@
 package dev.varve.redis.types;
 
+import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.Rows.Row;
 import dev.varve.commands.operations.Rows.Visitor;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.random.RandomGenerator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A collection whose members have names. Each member has a row that is sorted by the checksum of its name. So the next
- * checksum is a cursor that needs no state, and a random checksum leads to a random member.
+ * checksum is a cursor that needs no state, and a window of checksums is a random sample.
  */
 public abstract sealed class NamedCollection permits Hash, MemberSet, SortedSet {
 
-    private static final long CRC_MAX = 0xffff_ffffL;
+    /** The number of possible checksums. */
+    public static final long CHECKSUMS = 1L << Integer.SIZE;
 
     final Rows rows;
 
@@ -70,7 +77,7 @@ public abstract sealed class NamedCollection permits Hash, MemberSet, SortedSet 
      * it still gets the other members with the same checksum.
      */
     public final long scan(long cursor, Visitor visitor) {
-        if (cursor < 0 || cursor > CRC_MAX) {
+        if (cursor < 0 || cursor >= CHECKSUMS) {
             return 0;
         }
         var page = new Visitor() {
@@ -94,14 +101,29 @@ public abstract sealed class NamedCollection permits Hash, MemberSet, SortedSet 
         return page.next;
     }
 
-    /** Visits all members once: from a checksum to the end, and then from the beginning. */
-    public final void visitFrom(int crc, Visitor visitor) {
-        byte[] start = Names.from(crc);
-        boolean[] goesOn = {true};
-        rows.scan(start, Names.end(), false, row -> goesOn[0] = visitor.visit(row));
-        if (goesOn[0]) {
-            rows.scan(Names.from(0), start, false, visitor);
+    /**
+     * Returns the suffix of the member that follows so many others in a window of checksums, or null if the window has
+     * no more. After the highest checksum, a window goes on with the lowest one.
+     */
+    public final byte @Nullable [] suffixIn(long firstCrc, long checksums, int index) {
+        List<byte[]> found = new ArrayList<>(1);
+        int[] skipped = {0};
+        Visitor visitor = row -> skipped[0]++ < index || !found.add(row.suffix());
+        long end = firstCrc + checksums;
+        rows.scan(Names.from(firstCrc), end < CHECKSUMS ? Names.from(end) : Names.end(), false, visitor);
+        if (found.isEmpty() && end > CHECKSUMS) {
+            rows.scan(Names.from(0), Names.from(end - CHECKSUMS), false, visitor);
         }
+        return found.isEmpty() ? null : found.getFirst();
+    }
+
+    /** Returns the suffix of the member with a random rank. There must be a member. See {@link Rows#suffixAt}. */
+    public final byte[] suffixAtRandom(RandomGenerator random) {
+        return rows instanceof HashRows hash
+                ? hash.fieldAtRandom(Names.from(0), Names.countedEnd(), random)
+                : Objects.requireNonNull(
+                        rows.suffixAt(Names.from(0), Names.countedEnd(), false, random.nextLong(size())),
+                        "a row of the collection is missing");
     }
 
     /** Returns the row that a visitor has seen with this suffix. Its value is read on demand. */

@@ -66,6 +66,14 @@ public final class Names {
         return new byte[] {KIND + 1};
     }
 
+    /** Returns an exclusive end of those suffixes that has their first byte, as the counts for ranks demand. */
+    static byte[] countedEnd() {
+        byte[] end = new byte[OFFSET + SHORT_BYTES_MAX + DIGEST_BYTES + 1];
+        Arrays.fill(end, (byte) -1);
+        end[0] = KIND;
+        return end;
+    }
+
     static long crc(byte[] suffix) {
         return Integer.toUnsignedLong(ByteBuffer.wrap(suffix).getInt(1));
     }
