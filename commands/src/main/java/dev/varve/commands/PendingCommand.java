@@ -133,6 +133,9 @@ final class PendingCommand implements WriteCallback {
     @Nullable
     Progress progress;
 
+    /** The seed of the random numbers of all its runs; 0 until a run needs it. */
+    volatile long seed;
+
     /** How many runs were started. */
     int runs;
 

@@ -257,7 +257,7 @@ final class Run {
 
     private void applyOperations() {
         prior.spend(0, pending.sizeBytes);
-        WriteView view = new WriteView(prior, state, command.sender(), pending.times());
+        WriteView view = new WriteView(prior, state, pending);
         List<Result> results = new ArrayList<>(command.operations().size());
         long resultBytes = 0;
         for (int i = 0; i < command.operations().size(); i++) {
@@ -294,7 +294,7 @@ final class Run {
 
     /** Drops the changes of all operations, and gives the command this as its only result. */
     private void encodeRefusal(Result refusal) {
-        WriteView unchanged = new WriteView(prior, state, command.sender(), pending.times());
+        WriteView unchanged = new WriteView(prior, state, pending);
         encode(new WriteBatch(), unchanged, List.of(refusal));
     }
 

@@ -34,6 +34,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.SplittableRandom;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -62,8 +63,10 @@ final class WriteView extends LimitedView {
     /** As it was when the run began. */
     final EventSetting events;
 
+    private final PendingCommand pending;
     private final Sender sender;
     private final Times times;
+    private @Nullable RandomGenerator random;
 
     /** Whether new deadlines of strings are indexed, and need no rows. */
     private final boolean indexesDeadlines;
@@ -149,7 +152,8 @@ final class WriteView extends LimitedView {
         Opened(HeldKey name, KeyType type) {
             this.name = name;
             this.origin = null;
-            this.rows = KeyRows.create(name.key, type, random().nextLong(), state.thresholds(), prior, this);
+            long generation = state.random().nextLong(); // An earlier run may have left pieces under its number.
+            this.rows = KeyRows.create(name.key, type, generation, state.thresholds(), prior, this);
             this.isChanged = true;
         }
 
@@ -206,12 +210,13 @@ final class WriteView extends LimitedView {
         }
     }
 
-    WriteView(PriorState prior, StateReader state, Sender sender, Times times) {
+    WriteView(PriorState prior, StateReader state, PendingCommand pending) {
         super(prior, state);
         this.events = state.events();
         this.listsEvents = events.listsEvents();
-        this.sender = sender;
-        this.times = times;
+        this.pending = pending;
+        this.sender = pending.command.sender();
+        this.times = pending.times();
         this.indexesDeadlines = state.level() >= ClusterLevel.MORE_REDIS;
     }
 
@@ -656,7 +661,15 @@ final class WriteView extends LimitedView {
 
     @Override
     public RandomGenerator random() {
-        return state.random();
+        if (random == null) {
+            long seed = pending.seed;
+            if (seed == 0) {
+                seed = state.random().nextLong();
+                pending.seed = seed;
+            }
+            random = new SplittableRandom(seed);
+        }
+        return random;
     }
 
     @Override

@@ -44,6 +44,9 @@ final class OperationsRead {
     /** Whether an attempt has stopped for memory. */
     private boolean lackedMemory;
 
+    /** All attempts get the same random numbers. */
+    private long seed;
+
     /** The keys that the last attempt has found and missed. */
     private int hits;
 
@@ -137,12 +140,17 @@ final class OperationsRead {
 
     private List<Result> apply(ReadView view, boolean mayBeLong) {
         List<Result> results = new ArrayList<>(operations.size());
-        for (Operation operation : operations) {
-            if (mayBeLong) {
-                reading.requireTime();
+        view.seed = seed;
+        try {
+            for (Operation operation : operations) {
+                if (mayBeLong) {
+                    reading.requireTime();
+                }
+                view.nextOperation();
+                results.add(operation.apply(view));
             }
-            view.nextOperation();
-            results.add(operation.apply(view));
+        } finally {
+            seed = view.seed;
         }
         if (spanning == null) {
             reading.requireUsers(view.caller());

@@ -103,6 +103,9 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     /** The latest deadline that may have passed; -1 until a key has one. Keys of one revision share it. */
     private long latestMicros = -1;
 
+    /** The seed of the random numbers, which may be that of an earlier attempt; 0 until one is needed. */
+    long seed;
+
     private long valueBytes;
     private long heldBytes;
     private long stepsLeft = QUICK_STEPS;
@@ -453,7 +456,10 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     @Override
     public RandomGenerator random() {
-        random = random == null ? new SplittableRandom(reading.nanos()) : random;
+        if (random == null) {
+            seed = seed == 0 ? reading.nanos() : seed;
+            random = new SplittableRandom(seed);
+        }
         return random;
     }
 

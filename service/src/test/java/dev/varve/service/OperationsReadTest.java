@@ -245,6 +245,18 @@ class OperationsReadTest {
         assertThat(visited[0]).isLessThan(1000);
     }
 
+    /** Otherwise a draw that stops its attempt would be drawn again. */
+    @Test
+    void allAttemptsGetTheSameRandomNumbers() {
+        List<Long> numbers = new ArrayList<>();
+        read(1000, view -> {
+            numbers.add(view.random().nextLong());
+            view.scanKeys(KeyRange.all(), (_, _) -> false);
+            return 0;
+        });
+        assertThat(numbers).hasSizeGreaterThan(1).containsOnly(numbers.getFirst());
+    }
+
     @Test
     void aKeyScanReportsTypes() {
         write(new Operation.Set(new byte[] {'s'}, KEY));

@@ -168,7 +168,10 @@ public interface KeyView {
     /** Returns the object of a type that all operations on this view share. The first call creates it. */
     <T> T shared(Class<T> type, Supplier<T> initial);
 
-    /** Returns a source of random numbers. A repeated run gets other numbers. */
+    /**
+     * Returns a source of random numbers. A repeated run gets the same numbers. Otherwise draws would avoid whatever
+     * stops a run, such as the keys of other shards.
+     */
     RandomGenerator random();
 
     /** Copies a value into an array of another length. This counts as work and memory of the write. */
