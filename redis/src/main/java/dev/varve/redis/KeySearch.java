@@ -21,9 +21,6 @@ import org.jspecify.annotations.Nullable;
 public record KeySearch(
         long cursor, @Nullable Glob pattern, @Nullable String type, long count) {
 
-    /** {@code RANDOMKEY} chooses among so many keys. */
-    public static final int CHOICE = 10_000;
-
     private static final int COUNT_DEFAULT = 10;
 
     /** The memory of a key in a list, besides its bytes. */
@@ -35,7 +32,7 @@ public record KeySearch(
         return new Family("keyspace", 0)
                 .read("keys", 2, Keys.NONE, KeySearch::keys, Flag.DANGEROUS)
                 .read("scan", -2, Keys.NONE, KeySearch::scan)
-                .read("randomkey", 1, Keys.NONE, KeySearch::randomkey)
+                .read("randomkey", 1, Keys.NONE, RandomKey::reply)
                 .read("dbsize", 1, Keys.NONE, KeySearch::dbsize, Flag.FAST);
     }
 
@@ -118,22 +115,6 @@ public record KeySearch(
     private static void write(List<byte[]> names, ReplyWriter out) {
         out.array(names.size());
         names.forEach(out::bulk);
-    }
-
-    private static void randomkey(Call call, ReplyWriter out) {
-        byte[][] chosen = new byte[1][];
-        int[] seen = {0};
-        ALL.visit(call, null, (key, type) -> {
-            if (call.view().random().nextInt(++seen[0]) == 0) {
-                chosen[0] = key;
-            }
-            return seen[0] < CHOICE;
-        });
-        if (seen[0] == 0) {
-            out.nil();
-        } else {
-            out.bulk(call.database().name(chosen[0]));
-        }
     }
 
     private static void dbsize(Call call, ReplyWriter out) {

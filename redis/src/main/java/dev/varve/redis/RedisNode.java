@@ -18,6 +18,7 @@ public final class RedisNode implements EncodedOperation.Decoder {
 
     private volatile Audience audience = Audience.NOBODY;
     private volatile Cursors cursors = Cursors.NONE;
+    private volatile KeyStretches stretches = KeyStretches.NONE;
 
     /** The subscribers of this node. */
     Audience audience() {
@@ -34,6 +35,14 @@ public final class RedisNode implements EncodedOperation.Decoder {
 
     public void setCursors(Cursors ofNode) {
         cursors = ofNode;
+    }
+
+    KeyStretches stretches() {
+        return stretches;
+    }
+
+    public void setStretches(KeyStretches ofNode) {
+        stretches = ofNode;
     }
 
     @Override

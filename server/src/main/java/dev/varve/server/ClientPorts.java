@@ -170,6 +170,7 @@ final class ClientPorts {
         ShardReads reads = new ShardReads(
                 served, pool, options.readThreads(), loops.network().memory().large());
         reads.answerOthers(scripts, audit);
+        scripts.node().setStretches(reads.stretches());
         admin.quotas().start(environment, reads::noteIn);
         loops.repeat(admin.quotas()::look, QuotaAdmin.LOOK_MILLIS);
         Services present = new Services(

@@ -116,6 +116,16 @@ public final class AccessControl {
         return new Caller(this, table(), ADMINISTRATOR, 0, 0, "", Tenant.SYSTEM);
     }
 
+    /** Returns the user of a name, or null. It checks no secret, so the result must not grant anything. */
+    @Nullable
+    User user(String name) {
+        return switch (name) {
+            case User.ADMIN_SECRET -> ADMINISTRATOR;
+            case User.ANONYMOUS -> table().anonymous();
+            default -> table().get(name);
+        };
+    }
+
     private void requireUsers() {
         String awaited = awaited();
         if (awaited != null) {

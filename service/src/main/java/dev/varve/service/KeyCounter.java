@@ -6,6 +6,7 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.ReadableRanges;
 import dev.varve.commands.users.User;
 import dev.varve.service.counts.KeyCount;
+import dev.varve.service.counts.KeySpread;
 import dev.varve.service.counts.Tally;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
@@ -27,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class KeyCounter {
 
-    /** A tally keeps at most 128 KiB. One user needs one for each database in which it may read. */
+    /** A tally keeps at most 192 KiB. One user needs one for each database in which it may read. */
     private static final int TALLIES_MAX = 64;
 
     /** The tallies of each shard on the node, besides those. */
@@ -89,6 +90,14 @@ final class KeyCounter {
         return waiter.result;
     }
 
+    /** Like {@link #count(Reading, List)}, but returns where the keys lie. */
+    CompletableFuture<KeySpread> spread(Reading reading, List<KeyRange> ranges) {
+        Waiter waiter = new Waiter(reading.caller.tenant(), reading.terms, new CompletableFuture<>());
+        Shared shared = shared(reading.store, reading.replica.overdue(), ranges);
+        shared.join(waiter);
+        return waiter.result.thenApply(_ -> shared.spread);
+    }
+
     /** Drops the tallies of a store that has been closed. */
     @SuppressWarnings("ReferenceEquality") // A store that replaces another one is a new object.
     synchronized void forget(Store store) {
@@ -127,6 +136,7 @@ final class KeyCounter {
         final Store store;
         final int shard;
         volatile KeyCount last = KeyCount.NONE;
+        volatile KeySpread spread = KeySpread.UNKNOWN;
 
         /** Used by one turn at a time. */
         private final Tally tally;
@@ -189,6 +199,7 @@ final class KeyCounter {
                 return;
             }
             last = count;
+            spread = tally.spread();
             for (Waiter waiter : take(false)) {
                 waiter.result.complete(count);
             }

@@ -11,6 +11,7 @@ import dev.varve.commands.users.User;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.counts.KeyCount;
+import dev.varve.service.counts.KeySpread;
 import dev.varve.sharding.Shards;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
@@ -18,6 +19,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.IntConsumer;
@@ -271,6 +273,14 @@ public final class KeyValueService {
                 reads.counter.count(reading, reader, inShards);
             }
         });
+    }
+
+    /**
+     * Returns where the keys lie that the caller may read in some ranges. The result never fails. It is an earlier one,
+     * or unknown, if the keys cannot be counted within the time to wait.
+     */
+    public CompletableFuture<KeySpread> spread(Caller caller, List<KeyRange> ranges, long waitNanosMax) {
+        return reads.spreads.of(caller.current().user(), ranges, waitNanosMax);
     }
 
     /** Returns what {@link #count} has last found for these ranges and these rights, or no keys. */

@@ -35,6 +35,7 @@ final class ReadCodec {
     static final int SPACE = 7;
     static final int SHOW = 8;
     static final int CHECK = 9;
+    static final int SPREAD = 10;
 
     // ---- The kinds of answers ----
 

@@ -91,6 +91,8 @@ final class RemoteReads implements ShardHost.Listener {
                 ShardedSpace.received(reads, caller, terms, in).answering(call);
             case ReadCodec.SHOW -> ShowPart.received(reads, caller, terms, in).answering(call);
             case ReadCodec.CHECK -> CheckPart.received(reads, caller, terms, in).answering(call);
+            case ReadCodec.SPREAD ->
+                KeySpreads.received(reads, caller, terms, in).answering(call);
             default ->
                 throw new ServiceException(
                         ServiceException.Kind.UNSUPPORTED_VERSION,

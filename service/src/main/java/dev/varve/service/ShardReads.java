@@ -12,6 +12,7 @@ import dev.varve.commands.shards.ReadLocks;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.sharing.ThreadShare;
+import dev.varve.redis.KeyStretches;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
@@ -44,6 +45,7 @@ public final class ShardReads {
     final ReadPool waiting;
 
     final KeyCounter counter;
+    final KeySpreads spreads = new KeySpreads(this);
 
     /** The snapshots that requests have not taken over. A front end may give up a request without notice. */
     final Leases<ShardSnapshots> unclaimed = new Leases<>(this, ShardSnapshots::close);
@@ -88,6 +90,11 @@ public final class ShardReads {
     /** Notes the reads of keys in these meters from now on. */
     public void noteIn(QuotaMeters meters) {
         quotas = meters;
+    }
+
+    /** Returns the stretches for {@code RANDOMKEY} in transactions and scripts. */
+    public KeyStretches stretches() {
+        return spreads;
     }
 
     RemoteReads others() {

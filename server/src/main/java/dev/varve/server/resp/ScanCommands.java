@@ -5,6 +5,7 @@ import dev.varve.redis.Arguments;
 import dev.varve.redis.Database;
 import dev.varve.redis.Glob;
 import dev.varve.redis.KeySearch;
+import dev.varve.redis.RandomKey;
 import dev.varve.service.Caller;
 import dev.varve.service.CountsReader;
 import dev.varve.service.KeysReader;
@@ -16,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.SplittableRandom;
+import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
@@ -67,7 +69,7 @@ final class ScanCommands {
         }
 
         @Override
-        public final List<KeyRange> ranges() {
+        public List<KeyRange> ranges() {
             return rangesOf(connection(), database, prefix);
         }
 
@@ -78,7 +80,12 @@ final class ScanCommands {
         @Override
         final void begin(ReadTerms given) {
             terms = given;
-            readWith(memoryBytes);
+            prepare(given, () -> readWith(memoryBytes));
+        }
+
+        /** Does what must precede the first read, and then goes on, on the thread of the request. */
+        void prepare(ReadTerms given, Runnable then) {
+            then.run();
         }
 
         /** Starts at the first key, once so much memory is reserved. */
@@ -221,28 +228,54 @@ final class ScanCommands {
         }
     }
 
-    /** Chooses one of the first keys, each with the same probability. */
     static void randomkey(RespConnection connection, Request request, Arguments arguments) {
-        RandomGenerator random =
-                new SplittableRandom(connection.server().random().nextLong());
-        new KeysReply(connection, request, ALL, 0, 0) {
-            private byte @Nullable [] chosen;
-            private int seen;
+        new Draw(connection, request).start();
+    }
 
-            @Override
-            boolean name(byte[] key, Supplier<KeyType> type) {
-                if (random.nextInt(++seen) == 0) {
-                    chosen = key;
-                }
-                return seen < KeySearch.CHOICE;
-            }
+    /** Draws a stretch of the database, and then one of its keys. */
+    private static final class Draw extends KeysReply {
 
-            @Override
-            public Runnable end() {
-                byte[] found = chosen;
-                return replying(found == null ? RespWriter::nil : out -> out.bulk(found));
+        private final RandomGenerator random;
+        private final RandomKey key;
+        private KeyRange stretch = KeyRange.all();
+
+        Draw(RespConnection connection, Request request) {
+            super(connection, request, ALL, 0, 0);
+            this.random = new SplittableRandom(connection.server().random().nextLong());
+            this.key = new RandomKey(random);
+        }
+
+        @Override
+        void prepare(ReadTerms given, Runnable then) {
+            long waitNanos = (given.deadlineNanos() - connection().loop().now()) / 2;
+            var spread =
+                    connection().server().keys().spread(connection().login().caller(), super.ranges(), waitNanos);
+            Executor suspended = suspend();
+            var _ = spread.thenAccept(known -> suspended.execute(() -> {
+                stretch = known.draw(random);
+                then.run();
+            }));
+        }
+
+        @Override
+        public List<KeyRange> ranges() {
+            return RandomKey.within(stretch, super.ranges());
+        }
+
+        @Override
+        boolean name(byte[] name, Supplier<KeyType> type) {
+            return key.visit(name, type);
+        }
+
+        @Override
+        public Runnable end() {
+            byte[] found = key.chosen();
+            if (found == null && !stretch.equals(KeyRange.all())) {
+                stretch = KeyRange.all();
+                return () -> readWith(0);
             }
-        }.start();
+            return replying(found == null ? RespWriter::nil : out -> out.bulk(found));
+        }
     }
 
     static void dbsize(RespConnection connection, Request request, Arguments arguments) {

@@ -37,6 +37,9 @@ interface Count extends AutoCloseable {
 
     KeyCount result();
 
+    /** Returns where the counted keys lie. */
+    KeySpread spread();
+
     /** Ends the reads that have begun. */
     @Override
     void close();

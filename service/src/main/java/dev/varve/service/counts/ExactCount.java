@@ -185,6 +185,15 @@ final class ExactCount implements Count {
                 stretches.values().stream().mapToLong(each -> each.expires).sum());
     }
 
+    @Override
+    public KeySpread spread() {
+        KeySpread.Builder spread = new KeySpread.Builder();
+        byte[] first = ranges.getFirst().start(); // The first stretch must not reach into the shard before this one.
+        stretches.forEach((start, stretch) ->
+                spread.add(first != null && Arrays.compareUnsigned(start, first) < 0 ? first : start, stretch.keys));
+        return spread.build();
+    }
+
     private void closeCursor() {
         if (cursor != null) {
             cursor.close();

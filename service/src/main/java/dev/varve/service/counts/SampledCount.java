@@ -25,6 +25,7 @@ final class SampledCount implements Count, KeySample.Visitor {
 
     private long keys;
     private long expires;
+    private KeySpread.Builder spread = new KeySpread.Builder();
 
     /** Null if the keys have to be counted again. */
     private @Nullable Drift drift;
@@ -82,6 +83,7 @@ final class SampledCount implements Count, KeySample.Visitor {
         if (!holds()) {
             keys = 0;
             expires = 0;
+            spread = new KeySpread.Builder();
             drift = new Drift(micros);
             deadlines = null;
             parts = ranges.iterator();
@@ -116,6 +118,7 @@ final class SampledCount implements Count, KeySample.Visitor {
     @Override
     public void key(byte[] key, long bytes, int weight) {
         keys += weight;
+        spread.add(key, weight);
     }
 
     @Override
@@ -134,6 +137,11 @@ final class SampledCount implements Count, KeySample.Visitor {
     @Override
     public KeyCount result() {
         return new KeyCount(keys, deadlines == null ? expires : Math.min(keys, deadlines.keys()));
+    }
+
+    @Override
+    public KeySpread spread() {
+        return spread.build();
     }
 
     @Override

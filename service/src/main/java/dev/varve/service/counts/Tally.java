@@ -37,6 +37,7 @@ public final class Tally {
     private final WriteVisitor writes = new Writes();
 
     private Count count;
+    private KeySpread spread = KeySpread.UNKNOWN;
 
     /** The count knows of all writes up to this revision. */
     private long revision;
@@ -80,6 +81,11 @@ public final class Tally {
             abandon();
             throw e;
         }
+    }
+
+    /** Returns where the keys of the last result lie. */
+    public KeySpread spread() {
+        return spread;
     }
 
     /** Ends the running update, and forgets the count. */
@@ -141,7 +147,9 @@ public final class Tally {
         if (isLarge && count instanceof ExactCount) {
             count = new SampledCount(store, ranges);
             return null;
-        } else if (!isLarge && count instanceof SampledCount) {
+        }
+        spread = count.spread();
+        if (!isLarge && count instanceof SampledCount) {
             count = new ExactCount(ranges); // The sample has skipped nothing, so its result is exact.
         }
         return result;
