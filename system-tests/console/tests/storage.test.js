@@ -38,6 +38,11 @@ test('Storage shows the use of each quota', async ({ server, open }) => {
       assert.match(await row.innerText(), /<i>\/\s+2(\.0+)?\sMiB\s+1(\.0+)?\sMiB\s+Refuses now/));
     await page.getByText('Writes are refused').waitFor();
     await assertAccessible(page);
+
+    await server.call('PUT', '/v1/quotas?prefix=%3Ci%3E/&max_bytes=1048576&when_full=evict-expiring');
+    await page.getByText('Refuses now: full of keys without a deadline').waitFor();
+    await server.call('PUT', '/v1/quotas?prefix=%3Ci%3E/&max_bytes=9999999&when_full=evict-expiring');
+    await page.getByText('Evicts keys with a deadline').waitFor();
   } finally {
     await server.call('DELETE', '/v1/quotas?prefix=%3Ci%3E/');
   }

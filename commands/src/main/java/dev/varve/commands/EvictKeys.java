@@ -48,7 +48,7 @@ public record EvictKeys(QuotaMeter meter, Quota quota, List<Victim> victims, boo
             view.prior().requireLevel(ClusterLevel.MORE_REDIS, "an eviction");
         }
         BitSet deleted = new BitSet();
-        for (int i = 0; i < victims.size() && quota.evicts() && meter.isFor(quota); i++) {
+        for (int i = 0; i < victims.size() && meter.isFor(quota); i++) {
             Victim victim = victims.get(i);
             if (quota.covers(victim.key) && mayGo(victim, view.prior())) {
                 view.delete(victim.key);
@@ -63,6 +63,7 @@ public record EvictKeys(QuotaMeter meter, Quota quota, List<Victim> victims, boo
         Stored stored = prior.peek(victim.key);
         return stored != null
                 && !stored.isCold()
+                && quota.whenFull().mayEvict(stored.deadlineMicros()) // The key may have lost its deadline since.
                 && (insists || stored.revision() == victim.revision)
                 && prior.key(victim.key, PriorState.Need.VERSION).exists; // An overdue key is left to expiry.
     }

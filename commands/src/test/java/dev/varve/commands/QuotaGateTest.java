@@ -8,11 +8,13 @@ import dev.varve.commands.quotas.NodeQuotas;
 import dev.varve.commands.quotas.Quota;
 import dev.varve.commands.quotas.QuotaMeter;
 import dev.varve.commands.quotas.Quotas;
+import dev.varve.commands.quotas.WhenFull;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.Stored;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -32,7 +34,7 @@ final class QuotaGateTest {
     private Store store;
     private LocalSequencer sequencer;
     private NodeQuotas node;
-    private Quota quota = new Quota(1, bytes("q/"), MAX, false);
+    private Quota quota = new Quota(1, bytes("q/"), MAX, WhenFull.REFUSE);
     private QuotaMeter meter;
 
     @BeforeEach
@@ -98,7 +100,7 @@ final class QuotaGateTest {
 
     @Test
     void writersWaitAtTheCeilingInTheirOrderAndOthersPass() {
-        meter.allow(0, 1, MAX);
+        meter.allow(0, 0, 1, MAX);
         commit(put("q/a", 97));
         List<CompletableFuture<Outcome>> waiting = List.of(submit(set("q/b", 7)), submit(put("q/b", 17)));
         CompletableFuture<Outcome> late =
@@ -109,7 +111,7 @@ final class QuotaGateTest {
 
         assertThat(failure(late)).contains("until its deadline");
         assertThat(waiting).noneMatch(CompletableFuture::isDone);
-        meter.allow(0, MAX, MAX);
+        meter.allow(0, 0, MAX, MAX);
 
         assertThat(waiting.stream().map(CompletableFuture::join)).hasOnlyElementsOfType(Outcome.Committed.class);
         assertThat(length("q/b")).isEqualTo(17);
@@ -118,10 +120,10 @@ final class QuotaGateTest {
 
     @Test
     void aFullPrefixRefusesGrowthAndAlsoThoseThatWait() {
-        meter.allow(0, 1, MAX);
+        meter.allow(0, 0, 1, MAX);
         commit(put("q/a", 100));
         CompletableFuture<Outcome> waiting = submit(put("q/b", 1));
-        meter.allow(MAX, 0, MAX);
+        meter.allow(MAX, 0, 0, MAX);
 
         assertThat(failure(waiting)).contains("\"q/\" have reached their quota");
         assertThat(failure(submit(set("q/a", 101)))).contains("reached");
@@ -148,7 +150,7 @@ final class QuotaGateTest {
 
     @Test
     void aRemovedQuotaEvictsNothingHoweverLateTheKeeperIs() {
-        Quota cache = new Quota(1, quota.prefix(), MAX, true);
+        Quota cache = new Quota(1, quota.prefix(), MAX, WhenFull.EVICT);
         define(cache);
         node.define(Quotas.NONE);
         commit(put("q/a", 1));
@@ -160,17 +162,33 @@ final class QuotaGateTest {
     }
 
     @Test
+    void aKeyWithoutADeadlineIsSparedAlsoIfTheEvictionInsists() {
+        define(new Quota(1, quota.prefix(), MAX, WhenFull.EVICT_EXPIRING));
+        meter.allow(2 * MAX, MAX - 1, MAX, MAX);
+        commit(new Write().put(bytes("q/a"), new byte[1], Duration.ofHours(1)));
+        commit(put("q/b", 1));
+
+        List<EvictKeys.Victim> victims =
+                List.of(new EvictKeys.Victim(bytes("q/a"), 0, 1), new EvictKeys.Victim(bytes("q/b"), 0, 1));
+        commit(new Write().add(new EvictKeys(meter, quota, victims, true)));
+
+        assertThat(List.of(length("q/a"), length("q/b"))).containsExactly(-1, 1);
+        meter.allow(MAX, MAX, MAX, MAX);
+        assertThat(failure(submit(put("q/c", 1)))).contains("without a deadline");
+    }
+
+    @Test
     void oneWriteCannotGoFarBeyondTheLimit() {
         assertThat(meter.admit(18 << 20, false, 0, () -> {})).isEqualTo(QuotaMeter.Verdict.TOO_LARGE);
-        define(new Quota(1, quota.prefix(), 18 << 20, true));
-        meter.allow(0, 1, MAX);
+        define(new Quota(1, quota.prefix(), 18 << 20, WhenFull.EVICT));
+        meter.allow(0, 0, 1, MAX);
         assertThat(meter.admit(18 << 20, false, 0, () -> {})).isEqualTo(QuotaMeter.Verdict.PASSES);
     }
 
     @Test
     void evictionSparesForeignRewrittenAndAwaitedKeysUnlessItInsists() {
-        define(new Quota(1, quota.prefix(), MAX, true));
-        meter.allow(0, MAX, MAX);
+        define(new Quota(1, quota.prefix(), MAX, WhenFull.EVICT));
+        meter.allow(0, 0, MAX, MAX);
         List<String> keys = List.of("q/cold", "q/rewritten", "q/awaited", "queue");
         keys.forEach(key -> commit(put(key, 1)));
         List<EvictKeys.Victim> victims = keys.stream()
@@ -182,9 +200,10 @@ final class QuotaGateTest {
                         1))
                 .toList();
         commit(put("q/rewritten", 2));
-        commit(new Write().add(new EvictKeys(meter, new Quota(1, quota.prefix(), 2 * MAX, true), victims, true)));
+        commit(new Write()
+                .add(new EvictKeys(meter, new Quota(1, quota.prefix(), 2 * MAX, WhenFull.EVICT), victims, true)));
         assertThat(keys.stream().map(this::length)).as("for another limit").containsExactly(1, 2, 1, 1);
-        meter.allow(0, 0, MAX);
+        meter.allow(0, 0, 0, MAX);
         CompletableFuture<Outcome> waiting = submit(put("q/awaited", 3));
 
         commit(new Write().add(new EvictKeys(meter, quota, victims, false)));

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>{@code
  * {"quotas":[{"id":1,"prefix":"cache/","maxBytes":209715200,"whenFull":"evict","usedBytes":203423744,"keys":195600,
- *  "counted":true,"evictedKeys":1850000,"refusedWrites":0,"slowedWrites":12}]}
+ *  "counted":true,"evictedKeys":1850000,"refusedWrites":0,"slowedWrites":12,"evictableBytes":203423744}]}
  * }</pre>
  *
  * @param quotas in the order of their prefixes
@@ -17,17 +17,19 @@ public record QuotaList(List<Item> quotas) {
 
     public static final String REFUSE = "refuse";
     public static final String EVICT = "evict";
+    public static final String EVICT_EXPIRING = "evict-expiring";
 
     public QuotaList {
         quotas = List.copyOf(quotas);
     }
 
     /**
-     * A quota and its use. The last three numbers are sums over the nodes, each since its start.
+     * A quota and its use. The evicted keys and the writes are sums over the nodes, each since its start.
      *
-     * @param whenFull {@link #REFUSE} or {@link #EVICT}
+     * @param whenFull {@link #REFUSE}, {@link #EVICT} or {@link #EVICT_EXPIRING}
      * @param usedBytes an estimate, like the keys
      * @param counted false while a part of the prefix has no count, so that the size and the keys are too low
+     * @param evictableBytes the part of the used bytes that eviction can free; null from a server of 0.4.0
      */
     public record Item(
             long id,
@@ -39,10 +41,18 @@ public record QuotaList(List<Item> quotas) {
             boolean counted,
             long evictedKeys,
             long refusedWrites,
-            long slowedWrites) {
+            long slowedWrites,
+            @Nullable Long evictableBytes) {
 
+        /** Returns whether the quota may delete keys. So does an action that this version does not know. */
         public boolean evicts() {
-            return whenFull.equals(EVICT);
+            return !whenFull.equals(REFUSE);
+        }
+
+        /** Returns whether the keys that cannot be evicted have reached the limit. */
+        public boolean refusesNow() {
+            long evictable = evictableBytes != null ? evictableBytes : evicts() ? usedBytes : 0;
+            return usedBytes - evictable >= maxBytes;
         }
 
         private void write(JsonWriter json) {
@@ -56,6 +66,7 @@ public record QuotaList(List<Item> quotas) {
             json.number("evictedKeys", evictedKeys);
             json.number("refusedWrites", refusedWrites);
             json.number("slowedWrites", slowedWrites);
+            json.number("evictableBytes", evictableBytes);
         }
 
         private static Item read(JsonFields json) {
@@ -69,7 +80,8 @@ public record QuotaList(List<Item> quotas) {
                     json.flag("counted"),
                     json.number("evictedKeys"),
                     json.number("refusedWrites"),
-                    json.number("slowedWrites"));
+                    json.number("slowedWrites"),
+                    json.optionalNumber("evictableBytes"));
         }
     }
 

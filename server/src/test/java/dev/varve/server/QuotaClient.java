@@ -151,6 +151,14 @@ final class QuotaClient implements AutoCloseable {
         return callAll(keys.stream().map(key -> List.of("SET", key, value)).toList());
     }
 
+    /** Like {@link #fill}, but gives the keys a distant deadline. */
+    List<String> fillExpiring(List<String> keys) {
+        String value = "v".repeat(1000);
+        return callAll(keys.stream()
+                .map(key -> List.of("SET", key, value, "EX", "9999"))
+                .toList());
+    }
+
     void read(List<String> keys) {
         callAll(keys.stream().map(key -> List.of("GET", key)).toList());
     }

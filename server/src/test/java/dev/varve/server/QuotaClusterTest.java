@@ -4,6 +4,7 @@ import static dev.varve.server.QuotaClient.MIB;
 import static dev.varve.server.QuotaClient.keys;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.protocol.QuotaList;
 import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -111,15 +112,19 @@ class QuotaClusterTest {
                 .findFirst()
                 .orElseThrow();
         cluster.transfer(shard, cutOff);
-        on(cutOff, client -> {
-            client.set("c/", MIB, "evict");
-            client.await("c/", _ -> true);
-        });
+        on(cutOff, client -> client.set("c/", MIB, "evict"));
+        for (String node : cluster.nodes()) {
+            on(node, client -> client.await("c/", _ -> true));
+        }
         Objects.requireNonNull(cluster.host(cutOff).replica(0)).transport().close();
-        on(
-                other(cutOff),
-                client -> assertThat(client.http("DELETE /v1/quotas?prefix=c/").status())
-                        .isEqualTo(204));
+        on(other(cutOff), client -> {
+            ShardedCluster.until("the root has removed the quota", () -> {
+                client.http("DELETE /v1/quotas?prefix=c/&timeout=1s", ""); // The shard cannot confirm it.
+                return QuotaList.parse(client.http("GET /v1/quotas").text())
+                        .quotas()
+                        .isEmpty();
+            });
+        });
 
         try (QuotaClient client = new QuotaClient(cluster.server(cutOff))) {
             List<String> lasting = new ArrayList<>();
@@ -133,6 +138,34 @@ class QuotaClusterTest {
             }
             assertThat(lasting).hasSizeGreaterThan(11);
             assertThat(client.present("c/", lasting)).isEqualTo(lasting.size());
+        }
+    }
+
+    @Test
+    void keysWithoutADeadlineInOneShardPushOutTheCacheInAnother() throws IOException {
+        maxLevel.set(Integer.MAX_VALUE);
+        cluster.startSharded("c/p");
+        cluster.transfer(
+                cluster.shardOf("c/page"),
+                cluster.nodesOf(cluster.shardOf("c/page")).stream()
+                        .filter(node -> !node.equals(cluster.leader(cluster.shardOf("c/order"))))
+                        .findFirst()
+                        .orElseThrow());
+        on("a", client -> {
+            client.fill(keys("c/order", 0, 1000));
+            client.set("c/", 2 * MIB, "evict-expiring");
+            assertThat(client.fillExpiring(keys("c/page", 0, 3000))).containsOnly("+OK");
+            assertThat(client.awaitEviction("c/")).isGreaterThan(14L * MIB / 10);
+            assertThat(client.fill(keys("c/order", 1000, 4000)).getLast()).startsWith("-OOM");
+        });
+        for (String node : cluster.nodes()) {
+            on(node, client -> {
+                client.await("c/", quota -> quota.refusesNow() && quota.usedBytes() == client.du("c/order"));
+                ShardedCluster.until(
+                        "the shard of the cache refuses",
+                        () -> client.fillExpiring(List.of("c/page")).getFirst().startsWith("-OOM"));
+                assertThat(client.present("c/order", keys("c/order", 0, 2000))).isEqualTo(2000);
+            });
         }
     }
 

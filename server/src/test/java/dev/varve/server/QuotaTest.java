@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.commands.Sender;
 import dev.varve.commands.WriteSequencer;
 import dev.varve.commands.quotas.QuotaChange;
+import dev.varve.commands.quotas.WhenFull;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserChange;
@@ -317,7 +318,7 @@ class QuotaTest {
     void storedMistakesAreFoundAndCanBeRemoved() {
         byte[] cut = "@redis-db/1".getBytes(UTF_8);
         client.set("cache:*", MIB, "evict");
-        store(new UserChange.OfQuota(new QuotaChange(cut, MIB, true)));
+        store(new UserChange.OfQuota(new QuotaChange(cut, MIB, WhenFull.EVICT)));
         store(new UserChange.Put("app", false, List.of(new Right(Right.Kind.READ, cut)), UserChange.Put.ABSENT, false));
         client.await("cache:*", _ -> true);
         assertThat(client.http("GET /v1/admin/findings").text())

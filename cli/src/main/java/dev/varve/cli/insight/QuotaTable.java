@@ -3,6 +3,7 @@ package dev.varve.cli.insight;
 import dev.varve.cli.Printable;
 import dev.varve.protocol.QuotaList;
 import dev.varve.protocol.ShownKey;
+import java.util.ArrayList;
 import java.util.List;
 
 /** Shows quotas and their use. */
@@ -11,23 +12,32 @@ public final class QuotaTable {
     private QuotaTable() {}
 
     public static List<String> lines(List<QuotaList.Item> quotas) {
-        Table table = new Table()
-                .numbers("QUOTA", "USED", "MAX", "SHARE")
-                .texts("WHEN FULL")
-                .numbers("EVICTED", "REFUSED", "SLOWED")
-                .texts("PREFIX");
+        // For other quotas, all or nothing is evictable.
+        boolean showsEvictable =
+                quotas.stream().anyMatch(quota -> quota.whenFull().equals(QuotaList.EVICT_EXPIRING));
+        Table table = new Table().numbers("QUOTA", "USED", "MAX", "SHARE").texts("WHEN FULL");
+        if (showsEvictable) {
+            table.numbers("EVICTABLE");
+        }
+        table.numbers("EVICTED", "REFUSED", "SLOWED").texts("PREFIX");
         for (QuotaList.Item quota : quotas) {
             double used = quota.counted() ? (double) quota.usedBytes() : Double.NaN;
-            table.add(
+            List<String> cells = new ArrayList<>(List.of(
                     Long.toString(quota.id()),
                     Figures.bytes(used),
                     Figures.bytes((double) quota.maxBytes()),
                     Figures.percent(used / (double) quota.maxBytes()),
-                    Printable.of(quota.whenFull()),
+                    Printable.of(quota.whenFull())));
+            if (showsEvictable) {
+                Long evictable = quota.evictableBytes();
+                cells.add(Figures.bytes(quota.counted() && evictable != null ? (double) evictable : Double.NaN));
+            }
+            cells.addAll(List.of(
                     Figures.count((double) quota.evictedKeys()),
                     Figures.count((double) quota.refusedWrites()),
                     Figures.count((double) quota.slowedWrites()),
-                    prefix(quota.prefix()));
+                    prefix(quota.prefix())));
+            table.add(cells.toArray(String[]::new));
         }
         return table.lines();
     }

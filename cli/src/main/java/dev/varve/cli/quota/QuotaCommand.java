@@ -25,6 +25,7 @@ import dev.varve.protocol.Routes;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -111,13 +112,18 @@ public final class QuotaCommand implements Callable<Integer> {
         } catch (OutcomeUnknownException e) {
             throw new Failure(Printable.line(ErrorMessage.of(e)) + SEE_LIST, e);
         } catch (RefusedException e) {
-            boolean isOld = e.code().equals(ErrorCode.NO_SUCH_ROUTE.code());
-            throw new Failure(
-                    isOld
-                            ? "The server is too old for quotas. Upgrade all nodes to 0.4.0 or later."
-                            : Printable.line(ErrorMessage.of(e)),
-                    e);
+            throw new Failure(explain(e), e);
         }
+    }
+
+    private static String explain(RefusedException refusal) {
+        String words = Printable.line(ErrorMessage.of(refusal));
+        if (refusal.code().equals(ErrorCode.NO_SUCH_ROUTE.code())) {
+            return "The server is too old for quotas. Upgrade all nodes to 0.4.0 or later.";
+        }
+        return refusal.code().equals(ErrorCode.MALFORMED_PARAMETER.code()) && words.contains(QueryParameters.WHEN_FULL)
+                ? "The server is too old for " + QuotaList.EVICT_EXPIRING + ". Upgrade all nodes to 0.5.0 or later."
+                : words;
     }
 
     /** Reads the list until it passes a test, or the time is over. Returns the last one. */
@@ -144,7 +150,14 @@ public final class QuotaCommand implements Callable<Integer> {
 
         enum WhenFull {
             REFUSE,
-            EVICT
+            EVICT,
+            EVICT_EXPIRING;
+
+            /** Returns the word of the command line and of the route. */
+            @Override
+            public String toString() {
+                return name().toLowerCase(Locale.ROOT).replace('_', '-');
+            }
         }
 
         private final Console console;
@@ -171,7 +184,8 @@ public final class QuotaCommand implements Callable<Integer> {
                 paramLabel = "ACTION",
                 defaultValue = "refuse",
                 description = "refuse: writes that add data fail. evict: the keys that were used least recently are"
-                        + " deleted. Default: ${DEFAULT-VALUE}.")
+                        + " deleted. evict-expiring: the same, but only keys with a deadline; writes fail when no such"
+                        + " key is left. Default: ${DEFAULT-VALUE}.")
         private WhenFull whenFull = WhenFull.REFUSE;
 
         SetQuota(Console console) {
@@ -181,7 +195,7 @@ public final class QuotaCommand implements Callable<Integer> {
         @Override
         public Integer call() throws IOException {
             byte[] prefix = Prefixes.checked(keys.prefix(), console);
-            String action = whenFull == WhenFull.EVICT ? QuotaList.EVICT : QuotaList.REFUSE;
+            String action = whenFull.toString();
             QuotaList.Item quota;
             try (VarveClient client = connection.connect()) {
                 send(
@@ -205,9 +219,11 @@ public final class QuotaCommand implements Callable<Integer> {
             console.out().flush();
             if (!quota.counted()) {
                 console.say("The prefix is still being counted." + SEE_LIST);
+            } else if (quota.refusesNow()) {
+                console.say((quota.evicts() ? "The keys without a deadline fill the prefix." : "The prefix is full.")
+                        + " Writes that add data are refused.");
             } else if (quota.usedBytes() > maxBytes) {
-                console.say("The prefix is above its limit. "
-                        + (quota.evicts() ? "Keys are being evicted." : "Writes that add data are refused."));
+                console.say("The prefix is above its limit. Keys are being evicted.");
             }
             return ExitCode.OK;
         }

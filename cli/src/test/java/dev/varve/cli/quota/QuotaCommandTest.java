@@ -57,6 +57,9 @@ class QuotaCommandTest {
         ok("restore", repository, "--data", restored.toString(), "--drop-users");
         try (VarveServer _ = serve(restored)) {
             assertThat(fails("put", "tenant/7/b", "1")).contains("reached their quota", "varve quota set");
+            assertThat(ok("quota", "set", "tenant/7/", "--max", "1MiB", "--when-full", "evict-expiring"))
+                    .contains("EVICTABLE", "evict-expiring");
+            assertThat(fails("put", "tenant/7/b", "1")).contains("reached their quota");
             assertThat(ok("quota", "remove", "tenant/7/")).contains("removed");
             ok("put", "tenant/7/b", "1");
             ok("quota", "remove", "1b", "--key-encoding=hex");

@@ -12,9 +12,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param id names the quota where its prefix must not be shown, as in metrics
  * @param prefix empty for all keys. Nobody may modify it
- * @param evicts whether a full prefix loses keys. Otherwise it refuses writes
  */
-public record Quota(int id, byte[] prefix, long maxBytes, boolean evicts) {
+public record Quota(int id, byte[] prefix, long maxBytes, WhenFull whenFull) {
 
     public static final int PREFIX_BYTES_MAX = 256;
 
@@ -28,6 +27,25 @@ public record Quota(int id, byte[] prefix, long maxBytes, boolean evicts) {
 
     public KeyRange range() {
         return KeyRange.prefix(prefix);
+    }
+
+    /** Returns whether a full prefix loses keys, at least those with a deadline. */
+    public boolean evicts() {
+        return whenFull != WhenFull.REFUSE;
+    }
+
+    /** Returns whether the quota evicts, but only keys with a deadline. The others are <em>lasting</em>. */
+    public boolean evictsOnlyExpiring() {
+        return whenFull == WhenFull.EVICT_EXPIRING;
+    }
+
+    /** Returns how many bytes of a prefix no eviction can free. Writes are refused when these reach the limit. */
+    public long keptBytes(long usedBytes, long lastingBytes) {
+        return switch (whenFull) {
+            case REFUSE -> usedBytes;
+            case EVICT -> 0;
+            case EVICT_EXPIRING -> lastingBytes;
+        };
     }
 
     /** Returns whether a key, or a longer prefix, begins with the prefix. */
@@ -59,7 +77,7 @@ public record Quota(int id, byte[] prefix, long maxBytes, boolean evicts) {
                 .put(VERSION)
                 .putInt(id)
                 .putLong(maxBytes)
-                .put((byte) (evicts ? 1 : 0))
+                .put((byte) whenFull.number())
                 .array();
     }
 
@@ -73,7 +91,7 @@ public record Quota(int id, byte[] prefix, long maxBytes, boolean evicts) {
         if (value.length != VALUE_BYTES || in.get() != VERSION) {
             throw new IllegalArgumentException("the row of a quota has an unknown version");
         }
-        return new Quota(in.getInt(), Arrays.copyOfRange(key, 1, key.length), in.getLong(), in.get() == 1);
+        return new Quota(in.getInt(), Arrays.copyOfRange(key, 1, key.length), in.getLong(), WhenFull.of(in.get()));
     }
 
     @Override
@@ -82,7 +100,7 @@ public record Quota(int id, byte[] prefix, long maxBytes, boolean evicts) {
                 && id == quota.id
                 && Arrays.equals(prefix, quota.prefix)
                 && maxBytes == quota.maxBytes
-                && evicts == quota.evicts;
+                && whenFull == quota.whenFull;
     }
 
     @Override

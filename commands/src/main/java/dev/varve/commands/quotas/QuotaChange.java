@@ -12,10 +12,10 @@ import org.jspecify.annotations.Nullable;
  * @param maxBytes negative to remove the quota
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
-public record QuotaChange(byte[] prefix, long maxBytes, boolean evicts) {
+public record QuotaChange(byte[] prefix, long maxBytes, WhenFull whenFull) {
 
     public static QuotaChange remove(byte[] prefix) {
-        return new QuotaChange(prefix, -1, false);
+        return new QuotaChange(prefix, -1, WhenFull.REFUSE);
     }
 
     public boolean removes() {
@@ -58,7 +58,7 @@ public record QuotaChange(byte[] prefix, long maxBytes, boolean evicts) {
         int id = former != null
                 ? former.id()
                 : present.all().stream().mapToInt(Quota::id).max().orElse(0) + 1;
-        byte[] row = new Quota(id, prefix, maxBytes, evicts).encode();
+        byte[] row = new Quota(id, prefix, maxBytes, whenFull).encode();
         return frames.add(FrameKind.PUT, first, Frames.SYSTEM, Quota.key(prefix), row);
     }
 }

@@ -15,8 +15,8 @@ public final class QuotaExceeded {
 
     /** Returns the failure for a prefix that is full. */
     public static StoreException full(Quota quota) {
-        return failure("the keys under " + Quota.shown(quota.prefix()) + " have reached their quota of "
-                + quota.maxBytes() + " bytes");
+        return failure("the keys " + (quota.evictsOnlyExpiring() ? "without a deadline " : "") + "under "
+                + Quota.shown(quota.prefix()) + " have reached their quota of " + quota.maxBytes() + " bytes");
     }
 
     /** Returns the failure for a write that would go far beyond the limit by itself. */

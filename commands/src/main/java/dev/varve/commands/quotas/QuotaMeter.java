@@ -70,6 +70,7 @@ public final class QuotaMeter {
     private long refusedWrites;
     private long slowedWrites;
     private long usedBytes;
+    private long lastingBytes;
     private long ceilingBytes;
 
     /** The keeper is woken when {@link #writtenBytes} reaches this. */
@@ -85,7 +86,8 @@ public final class QuotaMeter {
     public QuotaMeter(Quota quota, Runnable keeper) {
         this.quota = quota;
         this.keeper = keeper;
-        this.ceilingBytes = quota.evicts() ? quota.maxBytes() / 20 : 0; // A cache need not wait for its first count.
+        // A quota that never refuses need not wait for its first count.
+        this.ceilingBytes = quota.whenFull() == WhenFull.EVICT ? quota.maxBytes() / 20 : 0;
     }
 
     public Quota quota() {
@@ -128,7 +130,7 @@ public final class QuotaMeter {
     private Verdict judge(long bytes, boolean takes, long submittedNanos) {
         Quota now = quota;
         long reserve = takes ? TAKERS_BYTES : 0;
-        if (!now.evicts() && usedBytes >= (takes ? now.waitBytes() + reserve : now.maxBytes())) {
+        if (now.keptBytes(usedBytes, lastingBytes) >= (takes ? now.waitBytes() + reserve : now.maxBytes())) {
             return Verdict.FULL;
         } else if (bytes > Math.max(0, now.maxBytes() - usedBytes) + now.maxBytes() / 20 + WRITE_BYTES) {
             return Verdict.TOO_LARGE;
@@ -176,14 +178,18 @@ public final class QuotaMeter {
      * Sets what writes are judged by, and lets those that wait try again if they pass or fail now.
      *
      * @param used the size of the prefix in the whole cluster, as it was last counted
+     * @param lasting the part of that size without a deadline, if the quota evicts only keys with one
      * @param ceiling see {@link Tally#admittedBytes}
      * @param stepBytes the keeper is woken when so much more has been written
      */
-    public void allow(long used, long ceiling, long stepBytes) {
+    public void allow(long used, long lasting, long ceiling, long stepBytes) {
         boolean endsWaits;
         synchronized (this) {
-            boolean becomesFull = !quota.evicts() && usedBytes < quota.maxBytes() && used >= quota.maxBytes();
+            Quota now = quota;
+            boolean becomesFull = now.keptBytes(usedBytes, lastingBytes) < now.maxBytes()
+                    && now.keptBytes(used, lasting) >= now.maxBytes();
             usedBytes = used;
+            lastingBytes = lasting;
             ceilingBytes = ceiling;
             alarmBytes = writtenBytes + stepBytes;
             endsWaits = becomesFull || writtenBytes + pendingBytes < ceiling;

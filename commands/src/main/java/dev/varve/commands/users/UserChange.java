@@ -79,7 +79,7 @@ public sealed interface UserChange {
 
         @Override
         public int level() {
-            return ClusterLevel.MORE_REDIS;
+            return change.whenFull().level();
         }
     }
 

@@ -22,11 +22,13 @@ final class QuotasTest {
 
     private static Quotas quotas(Stream<String> prefixes) {
         return new Quotas(
-                prefixes.map(each -> new Quota(1, bytes(each), MIB, true)).toList(), null);
+                prefixes.map(each -> new Quota(1, bytes(each), MIB, WhenFull.EVICT))
+                        .toList(),
+                null);
     }
 
     private static @Nullable String refusal(String prefix, long maxBytes, Quotas present) {
-        return new QuotaChange(bytes(prefix), maxBytes, false).refusal(present);
+        return new QuotaChange(bytes(prefix), maxBytes, WhenFull.REFUSE).refusal(present);
     }
 
     @Test
@@ -50,7 +52,7 @@ final class QuotasTest {
 
     @Test
     void aRowHasItsDocumentedBytes() {
-        Quota quota = new Quota(3, bytes("a/"), 5 * MIB, true);
+        Quota quota = new Quota(3, bytes("a/"), 5 * MIB, WhenFull.EVICT);
 
         assertThat(Quota.key(quota.prefix())).containsExactly(34, 'a', '/');
         assertThat(quota.encode()).containsExactly(1, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0x50, 0, 0, 1);

@@ -174,6 +174,7 @@ export interface Quota extends KeyBound {
   evictedKeys: number;
   refusedWrites: number;
   slowedWrites: number;
+  evictableBytes: number;
 }
 
 export interface ServerEvent {

@@ -5,6 +5,7 @@ import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.functions.Library;
 import dev.varve.commands.functions.LibraryChange;
 import dev.varve.commands.quotas.QuotaChange;
+import dev.varve.commands.quotas.WhenFull;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserChange;
@@ -63,7 +64,7 @@ public final class UserCodec {
                         .text("")
                         .shortBytes(change.prefix())
                         .i64(change.maxBytes())
-                        .u8(change.evicts() ? 1 : 0);
+                        .u8(change.whenFull().number());
             case UserChange.OfLibraries(LibraryChange change) -> {
                 out.u8(LIBRARIES)
                         .text(change.deleted())
@@ -103,7 +104,7 @@ public final class UserCodec {
             case REMOVE_SECRET -> new UserChange.RemoveSecret(name, in.i64());
             case FOUND -> new UserChange.Found(name, in.i64(), in.shortBytes());
             case EVENTS -> new UserChange.OfEvents(EventSetting.ofRow(in.shortBytes()));
-            case QUOTA -> new UserChange.OfQuota(new QuotaChange(in.shortBytes(), in.i64(), in.u8() != 0));
+            case QUOTA -> new UserChange.OfQuota(new QuotaChange(in.shortBytes(), in.i64(), WhenFull.of(in.u8())));
             case LIBRARIES ->
                 new UserChange.OfLibraries(
                         new LibraryChange(LibraryChange.Mode.valueOf(in.text()), libraries(in), name));

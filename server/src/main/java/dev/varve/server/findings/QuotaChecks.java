@@ -29,13 +29,11 @@ final class QuotaChecks {
                     "On " + node + " " + Words.stopped(trouble),
                     "Run 'varve scrub' on that node, and see docs/operations/repair.md."));
         }
-        List<QuotaUse> refusing =
-                uses.stream().filter(use -> !use.quota().evicts()).toList();
-        add(found, "quota-full", refusing, use -> share(use) >= 1, "Writes are refused", SPACE_REMEDY);
+        add(found, "quota-full", uses, use -> share(use) >= 1, "Writes are refused", SPACE_REMEDY);
         add(
                 found,
                 "quota-nearly-full",
-                refusing,
+                uses,
                 use -> share(use) >= 0.9 && share(use) < 1,
                 "Less than a tenth of the space is left",
                 SPACE_REMEDY);
@@ -43,7 +41,7 @@ final class QuotaChecks {
                 found,
                 "eviction-behind",
                 uses,
-                use -> use.quota().evicts() && use.bytes() >= use.quota().waitBytes(),
+                use -> share(use) < 1 && use.bytes() >= use.quota().waitBytes(),
                 "Eviction is behind, so writers wait",
                 "This ends by itself after a limit was lowered. Otherwise write less, and see the log of the leader.");
         add(
@@ -56,8 +54,15 @@ final class QuotaChecks {
         return found;
     }
 
+    /** Returns the part of the limit that no eviction can free. */
     private static double share(QuotaUse use) {
-        return (double) use.bytes() / (double) use.quota().maxBytes();
+        return (double) use.keptBytes() / (double) use.quota().maxBytes();
+    }
+
+    private static String lasting(QuotaUse use) {
+        return use.quota().evictsOnlyExpiring()
+                ? ", and " + Words.size(use.lastingBytes()) + " of that has no deadline"
+                : "";
     }
 
     private static void add(
@@ -75,7 +80,7 @@ final class QuotaChecks {
             String figures = concerned.size() > 1
                     ? ""
                     : " has " + Words.size(first.bytes()) + " of "
-                            + Words.size(first.quota().maxBytes());
+                            + Words.size(first.quota().maxBytes()) + lasting(first);
             found.add(new Finding(id, WARNING, null, names + figures + ": " + state + ".", remedy));
         }
     }

@@ -7,11 +7,11 @@ import static dev.varve.protocol.QueryParameters.PREFIX64;
 import static dev.varve.protocol.QueryParameters.TIMEOUT;
 import static dev.varve.protocol.QueryParameters.WHEN_FULL;
 
+import dev.varve.commands.quotas.WhenFull;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.PrefixMistakes;
 import dev.varve.protocol.ProblemException;
-import dev.varve.protocol.QuotaList;
 import dev.varve.protocol.Routes;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.service.Permission;
@@ -52,21 +52,30 @@ final class QuotaEndpoints {
         byte[] prefix = prefix(parameters);
         PrefixMistakes.requireSafe(prefix);
         long maxBytes = ParameterText.count(MAX_BYTES, parameters.text(MAX_BYTES));
-        boolean evicts = switch (parameters.optionalText(WHEN_FULL)) {
-            case QuotaList.EVICT -> true;
-            case QuotaList.REFUSE -> false;
-            case null -> false;
-            default ->
-                throw new ProblemException(
-                        ErrorCode.MALFORMED_PARAMETER,
-                        "The query parameter \"" + WHEN_FULL + "\" has an unknown value.",
-                        "Give refuse or evict, or leave it out for refuse.");
-        };
+        WhenFull whenFull = whenFull(parameters);
         return (connection, request, body) -> connection
                 .server()
                 .admin()
                 .quotas()
-                .set(request.caller(), prefix, maxBytes, evicts, request.deadlineNanos(), answer(connection, request));
+                .set(
+                        request.caller(),
+                        prefix,
+                        maxBytes,
+                        whenFull,
+                        request.deadlineNanos(),
+                        answer(connection, request));
+    }
+
+    private static WhenFull whenFull(Parameters parameters) {
+        String text = parameters.optionalText(WHEN_FULL);
+        WhenFull named = text == null ? WhenFull.REFUSE : WhenFull.named(text);
+        if (named == null) {
+            throw new ProblemException(
+                    ErrorCode.MALFORMED_PARAMETER,
+                    "The query parameter \"" + WHEN_FULL + "\" has an unknown value.",
+                    "Give refuse, evict or evict-expiring, or leave it out for refuse.");
+        }
+        return named;
     }
 
     private static Endpoint.Handler remove(Parameters parameters) {

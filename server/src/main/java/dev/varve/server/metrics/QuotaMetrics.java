@@ -2,7 +2,6 @@ package dev.varve.server.metrics;
 
 import dev.varve.commands.quotas.Quota;
 import dev.varve.commands.quotas.QuotaMeter;
-import dev.varve.protocol.QuotaList;
 import dev.varve.service.admin.QuotaAdmin;
 import dev.varve.service.quotas.QuotaUse;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot;
@@ -34,6 +33,11 @@ final class QuotaMetrics {
                         "Estimated bytes of the keys under a quota, in the whole cluster.",
                         uses.stream().filter(QuotaUse::isCounted).toList(),
                         QuotaUse::bytes),
+                gauge(
+                        "varve_quota_evictable_bytes",
+                        "The part of the used bytes of a quota that eviction can free.",
+                        uses.stream().filter(QuotaUse::isCounted).toList(),
+                        QuotaUse::evictableBytes),
                 counter(
                         "varve_quota_evicted_keys",
                         "Keys that this node has evicted.",
@@ -78,6 +82,6 @@ final class QuotaMetrics {
                 "quota",
                 Integer.toString(quota.id()),
                 "when_full",
-                quota.evicts() ? QuotaList.EVICT : QuotaList.REFUSE);
+                quota.whenFull().text());
     }
 }

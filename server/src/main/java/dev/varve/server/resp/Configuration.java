@@ -128,6 +128,7 @@ final class Configuration {
     private static CommandException unchangeable(String name) {
         String remedy = name.equals("maxmemory") || name.equals("maxmemory-policy")
                 ? "In Varve a limit belongs to a prefix: varve quota set PREFIX --max SIZE --when-full evict"
+                        + " (or evict-expiring, for only the keys with a deadline)"
                 : "Set the options of Varve when you start the server";
         return new CommandException("ERR CONFIG SET cannot change '" + name + "'. " + remedy);
     }

@@ -5,6 +5,7 @@ import dev.varve.commands.quotas.Quota;
 import dev.varve.commands.quotas.QuotaChange;
 import dev.varve.commands.quotas.QuotaMeters;
 import dev.varve.commands.quotas.Quotas;
+import dev.varve.commands.quotas.WhenFull;
 import dev.varve.commands.users.UserChange;
 import dev.varve.commands.users.UserDecision.Refusal;
 import dev.varve.commands.users.UserOutcome;
@@ -131,13 +132,14 @@ public final class QuotaAdmin {
                 quota.id(),
                 ShownKey.of(quota.prefix()).shownIf(caller::mayReadUnder),
                 quota.maxBytes(),
-                quota.evicts() ? QuotaList.EVICT : QuotaList.REFUSE,
+                quota.whenFull().text(),
                 use.bytes(),
                 use.keys(),
                 use.isCounted(),
                 use.all().evictedKeys(),
                 use.all().refusedWrites(),
-                use.all().slowedWrites());
+                use.all().slowedWrites(),
+                use.evictableBytes());
     }
 
     // ---- Changes. They need the right admin. A callback gets null or the failure, on any thread. ----
@@ -147,16 +149,16 @@ public final class QuotaAdmin {
             Caller caller,
             byte[] prefix,
             long maxBytes,
-            boolean evicts,
+            WhenFull whenFull,
             long deadlineNanos,
             Consumer<@Nullable ServiceException> callback) {
         caller.require(Permission.ADMIN);
-        QuotaChange change = new QuotaChange(prefix, Math.max(0, maxBytes), evicts);
+        QuotaChange change = new QuotaChange(prefix, Math.max(0, maxBytes), whenFull);
         String invalid = change.refusal(Quotas.NONE);
         if (invalid != null) { // It must not raise the level.
             callback.accept(new ServiceException(ServiceException.Kind.INVALID_ARGUMENT, invalid));
         } else {
-            String terms = " " + maxBytes + " " + (evicts ? QuotaList.EVICT : QuotaList.REFUSE);
+            String terms = " " + maxBytes + " " + whenFull.text();
             change(caller, "quota-set", terms, change, deadlineNanos, callback);
         }
     }

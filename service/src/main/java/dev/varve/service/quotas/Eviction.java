@@ -27,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A whole turn can find too little, if all keys are in constant use. The eviction may then <em>insist</em>, and take
  * any keys in a second turn.
+ *
+ * <p>A quota may evict only keys with a deadline. The hand then jumps over the {@link LastingRuns}. If the rest has too
+ * few such keys, a further turn also walks the runs.
  */
 final class Eviction implements Job {
 
@@ -52,6 +55,12 @@ final class Eviction implements Job {
     /** The key at which the turn began. */
     private final byte[] origin;
 
+    /** The ranges that the hand jumps over, in order. */
+    private List<KeyRange> lastingRuns;
+
+    /** The bytes of the evictable keys that the hand has passed, whatever their use. */
+    private long passedBytes;
+
     private byte[] hand;
     private boolean hasWrapped;
     private boolean hasTurned;
@@ -64,7 +73,14 @@ final class Eviction implements Job {
 
     private record Sent(List<EvictKeys.Victim> victims, CompletableFuture<Outcome> outcome) {}
 
-    Eviction(LedPart part, Quota quota, long wantedBytes, long cutoff, byte[] origin, boolean mayInsist) {
+    Eviction(
+            LedPart part,
+            Quota quota,
+            long wantedBytes,
+            long cutoff,
+            byte[] origin,
+            List<KeyRange> lastingRuns,
+            boolean mayInsist) {
         this.part = part;
         this.ledger = part.ledger;
         this.quota = quota;
@@ -72,12 +88,18 @@ final class Eviction implements Job {
         this.cutoff = cutoff;
         this.mayInsist = mayInsist;
         this.origin = origin;
+        this.lastingRuns = lastingRuns;
         this.hand = origin;
     }
 
     /** Returns whether a whole turn has freed less than half of what was wanted. */
     boolean hasFallenShort() {
         return hasTurned && freedBytes < Math.ceilDiv(wantedBytes, 2);
+    }
+
+    /** Returns whether even insisting has freed nothing, as when the only evictable key is damaged. */
+    boolean wasInVain() {
+        return insists && hasTurned && freedBytes == 0;
     }
 
     @Override
@@ -90,19 +112,28 @@ final class Eviction implements Job {
             return Next.STEP;
         }
         book();
-        if (hasFallenShort() && mayInsist && !insists) {
+        if (hasFallenShort() && !lastingRuns.isEmpty() && passedBytes < Math.ceilDiv(wantedBytes, 2)) {
+            lastingRuns = List.of();
+            turnAgain();
+        } else if (hasFallenShort() && mayInsist && !insists) {
             insists = true;
-            hasWrapped = false;
-            hasTurned = false;
+            turnAgain();
         }
         if (hasTurned || leftBytes() <= 0 || !ledger.meter.isFor(quota)) {
             return Next.NOTHING;
         }
         candidates = walk();
-        reads = part.lastReadsAndQuotas(candidates.stream()
-                .mapToLong(each -> LastReads.hash(each.key()))
-                .toArray());
+        if (!candidates.isEmpty()) {
+            reads = part.lastReadsAndQuotas(candidates.stream()
+                    .mapToLong(each -> LastReads.hash(each.key()))
+                    .toArray());
+        }
         return Next.STEP;
+    }
+
+    private void turnAgain() {
+        hasWrapped = false;
+        hasTurned = false;
     }
 
     private long leftBytes() {
@@ -113,33 +144,55 @@ final class Eviction implements Job {
     private List<EvictKeys.Victim> walk() {
         List<EvictKeys.Victim> found = new ArrayList<>();
         KeyRange rest = new KeyRange(hand, hasWrapped ? origin : part.range.end());
-        try (StoredCursor keys = part.replica.store().reader().newest().keys(rest, Order.ASCENDING, false)) {
-            long keyBytes = 0;
-            for (int seen = 0;
-                    seen < STEP_KEYS && found.size() < STEP_CANDIDATES && keyBytes < STEP_KEY_BYTES;
-                    seen++) {
-                if (rest.isEmpty() || !keys.next()) {
-                    hand = hasWrapped ? origin : Descriptor.start(part.range);
-                    hasTurned = hasWrapped;
-                    hasWrapped = true;
-                    return found;
-                } else if (insists || keys.revision() <= cutoff) {
-                    keyBytes += keys.key().length;
-                    addCandidate(keys, found);
-                }
-            }
-            hand = KeyRange.successor(keys.key());
+        KeyRange run = lastingRuns.stream().filter(rest::overlaps).findFirst().orElse(null);
+        KeyRange stretch = run == null ? rest : rest.before(Descriptor.start(run));
+        if (!stretch.isEmpty() && !walk(stretch, found)) {
+            return found;
+        } else if (run != null) {
+            hand = Objects.requireNonNull(run.end());
+        } else {
+            hand = hasWrapped ? origin : Descriptor.start(part.range);
+            hasTurned = hasWrapped;
+            hasWrapped = true;
         }
         return found;
     }
 
-    private static void addCandidate(StoredCursor at, List<EvictKeys.Victim> found) {
+    /** Returns whether the step has reached the end of a range. Otherwise it moves the hand to where it has ended. */
+    private boolean walk(KeyRange stretch, List<EvictKeys.Victim> found) {
+        try (StoredCursor keys = part.replica.store().reader().newest().keys(stretch, Order.ASCENDING, false)) {
+            long keyBytes = 0;
+            for (int seen = 0;
+                    seen < STEP_KEYS && found.size() < STEP_CANDIDATES && keyBytes < STEP_KEY_BYTES;
+                    seen++) {
+                if (!keys.next()) {
+                    return true;
+                } else if (quota.whenFull().mayEvict(keys.deadlineMicros())) {
+                    keyBytes += pass(keys, found);
+                }
+            }
+            hand = KeyRange.successor(keys.key());
+            return false;
+        }
+    }
+
+    /** Passes an evictable key. Returns its length if it is a candidate, and otherwise 0. */
+    private int pass(StoredCursor at, List<EvictKeys.Victim> found) {
+        boolean isCandidate = insists || at.revision() <= cutoff;
+        if (!isCandidate && lastingRuns.isEmpty()) {
+            return 0; // Its size does not matter.
+        }
         try {
-            long bytes = at.isHead() ? Head.decode(at.value()).storedBytes() : at.valueLength();
-            found.add(new EvictKeys.Victim(at.key(), at.revision(), at.key().length + bytes));
+            long bytes =
+                    at.key().length + (at.isHead() ? Head.decode(at.value()).storedBytes() : at.valueLength());
+            passedBytes += bytes;
+            if (isCandidate) {
+                found.add(new EvictKeys.Victim(at.key(), at.revision(), bytes));
+            }
         } catch (StoreException e) {
             // A damaged head must not stop the eviction of other keys. It may be repaired.
         }
+        return isCandidate ? at.key().length : 0;
     }
 
     /** Returns as many victims as are needed. The hand goes back to the first candidate that is not. */

@@ -60,7 +60,8 @@ final class Exchange {
         startedNanos = nowNanos;
         regularNanos = isRegular ? nowNanos : regularNanos;
         List<Report> sent = due.stream().map(Ledger::beginExchange).toList();
-        byte[] question = write(new BodyWriter(256).u8(REPORTS).text(peers.node()), sent);
+        byte[] question = Report.writeAll(new BodyWriter(256).u8(REPORTS).text(peers.node()), sent)
+                .bytes();
         running = keeper.waking(peers.ask(question)
                 .thenAccept(answers -> {
                     answers.forEach((node, answer) -> merge(node, new BodyReader(answer)));
@@ -77,17 +78,10 @@ final class Exchange {
         return Long.MAX_VALUE;
     }
 
-    private static byte[] write(BodyWriter out, List<Report> reports) {
-        out.i32(reports.size());
-        reports.forEach(report -> report.write(out));
-        return out.bytes();
-    }
-
     /** Enters the reports of another node. Returns the ledgers that they concern. */
     private List<Ledger> merge(String node, BodyReader in) {
         List<Ledger> concerned = new ArrayList<>();
-        for (int left = in.i32(); left > 0; left--) {
-            Report report = Report.read(in);
+        for (Report report : Report.readAll(in)) {
             Ledger ledger = keeper.ledger(report.prefix());
             if (ledger != null) {
                 ledger.merge(node, report, keeper.nanos());
@@ -138,6 +132,7 @@ final class Exchange {
         if (!concerned.isEmpty()) {
             keeper.wake();
         }
-        return write(new BodyWriter(256), concerned.stream().map(Ledger::report).toList());
+        List<Report> own = concerned.stream().map(Ledger::report).toList();
+        return Report.writeAll(new BodyWriter(256), own).bytes();
     }
 }

@@ -7,11 +7,13 @@ import dev.varve.commands.Write;
 import dev.varve.commands.WriteSequencer;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.quotas.Quota;
+import dev.varve.commands.quotas.WhenFull;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -55,6 +57,12 @@ final class LedPart {
 
     /** Where the last count has found the oldest use. */
     private byte[] oldestPlace;
+
+    /** The lasting runs of the last count, while an eviction can follow it. */
+    private List<KeyRange> lastingRuns = List.of();
+
+    /** The action of the quota when the last count began. It decides which keys the count has picked. */
+    private @Nullable WhenFull countedFor;
 
     private @Nullable Job job;
 
@@ -115,7 +123,8 @@ final class LedPart {
         Ledger.Mark mark = ledger.mark();
         boolean lags = mark.writtenBytes() - begin.writtenBytes() >= quota.maxBytes() / LAG_DIVISOR;
         boolean isOver = quota.evicts() && ledger.usedBytes() > quota.maxBytes();
-        if ((lags && ledger.mayBeFull(nowNanos))
+        if (countedFor != quota.whenFull()
+                || (lags && ledger.mayBeFull(nowNanos))
                 || (isOver && (part.lacksUses() || ledger.shareBytes(range, nowNanos) > 0))) {
             return Need.URGENT;
         }
@@ -126,32 +135,40 @@ final class LedPart {
     void start(long nowNanos) {
         if (!startEviction(nowNanos)) {
             Part part = ledger.own(range);
-            boolean wantsUses = ledger.meter.quota().evicts() && ledger.mayBeFull(nowNanos);
-            long expectedBytes = part != null && wantsUses ? Math.max(1, part.bytes()) : 0;
+            Quota quota = ledger.meter.quota();
+            boolean wantsUses = quota.evicts() && ledger.mayBeFull(nowNanos);
+            long expectedBytes = part != null && wantsUses ? Math.max(1, part.evictableBytes()) : 0;
             begin = ledger.mark();
             beginRevision = replica.store().revision();
-            job = new PartCount(replica, range, expectedBytes, this::lastReads, keeper.random);
+            job = new PartCount(replica, range, quota, expectedBytes, this::lastReads, keeper.random);
         }
     }
 
     private boolean startEviction(long nowNanos) {
         Quota quota = ledger.meter.quota();
         Part part = ledger.own(range);
-        if (part == null || !quota.evicts() || hasEvictedSinceCount || nowNanos - countedNanos >= FRESH_NANOS) {
+        if (part == null || !quota.evicts() || countedFor != quota.whenFull() || !isFresh(nowNanos)) {
             return false;
         }
         long share = ledger.shareBytes(range, nowNanos);
         if (share > 0) {
             hasEvictedSinceCount = true;
-            job = new Eviction(this, quota, share, part.cutoff(share), oldestPlace, hasFallenShort);
+            job = new Eviction(this, quota, share, part.cutoff(share), oldestPlace, lastingRuns, hasFallenShort);
         }
         return share > 0;
+    }
+
+    private boolean isFresh(long nowNanos) {
+        return !hasEvictedSinceCount && nowNanos - countedNanos < FRESH_NANOS;
     }
 
     /** Takes a step of the job, if there is one. Returns whether another step can follow at once. */
     boolean step() {
         Job running = job;
         if (running == null) {
+            if (!lastingRuns.isEmpty() && !isFresh(nanos())) {
+                lastingRuns = List.of();
+            }
             return false;
         }
         try {
@@ -182,7 +199,7 @@ final class LedPart {
         if (done instanceof Eviction eviction) {
             hasFailed = false;
             hasFallenShort = eviction.hasFallenShort();
-            pausedUntilNanos = nanos() + (hasFallenShort ? SHORT_NANOS : 0);
+            pausedUntilNanos = nanos() + (eviction.wasInVain() ? RETRY_NANOS : hasFallenShort ? SHORT_NANOS : 0);
         } else if (done instanceof PartCount count && isStillLed()) { // After a split it may have seen the trim.
             countedNanos = nanos();
             hasEvictedSinceCount = false;
@@ -190,6 +207,8 @@ final class LedPart {
             isProvisional = replica instanceof ShardReplica group
                     && group.shardView().prepared().mayHave(range, beginRevision);
             oldestPlace = count.oldestPlace();
+            lastingRuns = count.lastingRuns();
+            countedFor = count.quota().whenFull();
             ledger.counted(count.part(), begin, countedNanos);
             var _ = startEviction(countedNanos); // It keeps the place of the count, which would age in a queue.
         }

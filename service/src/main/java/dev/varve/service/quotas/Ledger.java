@@ -173,6 +173,14 @@ final class Ledger {
         return bytes;
     }
 
+    private long lastingBytes() {
+        long bytes = 0;
+        for (Known known : parts.values()) {
+            bytes += known.part.lastingBytes();
+        }
+        return meter.quota().evictsOnlyExpiring() ? bytes : 0;
+    }
+
     private boolean isCovered() {
         KeyRange prefix = meter.quota().range();
         byte[] next = prefix.start();
@@ -212,6 +220,7 @@ final class Ledger {
      */
     void allow(boolean isSharded, boolean awaitsCount, long nowNanos) {
         long used;
+        long lasting;
         long ceiling;
         synchronized (this) {
             peers.values().removeIf(peer -> nowNanos - peer.heardNanos > FORGOTTEN_NANOS);
@@ -222,6 +231,7 @@ final class Ledger {
             }
             QuotaMeter.Tally own = meter.tally();
             used = usedBytes();
+            lasting = lastingBytes();
             long room = meter.quota().waitBytes()
                     - used
                     - lagBytes(own.writtenBytes() + peersWrittenBytes, nowNanos)
@@ -236,15 +246,15 @@ final class Ledger {
             long whole = own.admittedBytes() + room;
             ceiling = Math.min(whole, sharedBytes + (whole - sharedBytes) / writers);
         }
-        meter.allow(used, ceiling, stepBytes());
+        meter.allow(used, lasting, ceiling, stepBytes());
     }
 
     // ---- Eviction ----
 
-    /** Returns by how much the prefix is above the size at which an eviction ends. */
+    /** Returns by how much the prefix is above the size at which an eviction ends: 95 % of the cache's room. */
     synchronized long excessBytes() {
         long max = meter.quota().maxBytes();
-        return usedBytes() - (max - max / 20);
+        return usedBytes() - (max - Math.max(0, max - lastingBytes()) / 20);
     }
 
     /**
@@ -258,7 +268,8 @@ final class Ledger {
         List<Slice> slices = new ArrayList<>();
         for (Known known : parts.values()) {
             Part part = known.part;
-            if (known.isLed(nowNanos) && part.lacksUses()) {
+            boolean isOfFormerQuota = part.lastingBytes() > 0 && !meter.quota().evictsOnlyExpiring();
+            if (known.isLed(nowNanos) && (part.lacksUses() || isOfFormerQuota)) {
                 return 0;
             }
             for (int i = 0; i < part.uses().length && known.isLed(nowNanos); i++) {
@@ -285,6 +296,6 @@ final class Ledger {
         boolean isOverdue = isCovered
                 ? parts.values().stream().anyMatch(known -> !known.isOwn && nowNanos - known.heardNanos > OVERDUE_NANOS)
                 : nowNanos - coveredNanos > OVERDUE_NANOS;
-        return new QuotaUse(meter.quota(), isCovered, isOverdue, usedBytes(), keys, own, all);
+        return new QuotaUse(meter.quota(), isCovered, isOverdue, usedBytes(), lastingBytes(), keys, own, all);
     }
 }

@@ -5,40 +5,54 @@ import dev.varve.storage.KeyRange;
 /**
  * What a count has found in one part of a prefix.
  *
+ * @param lastingBytes how much of the counted bytes has no deadline, if the quota evicts only keys with one; else 0
  * @param evictedBytes how much of the counted bytes has been evicted since
- * @param uses divides the bytes into {@value #SLICES} equal slices by their last use, and has the latest use of each,
- *     the oldest first. Empty if the count has not asked for it
+ * @param uses divides the other bytes into {@value #SLICES} equal slices by their last use, and has the latest use of
+ *     each, the oldest first. Empty if the count has not asked for it
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
-record Part(KeyRange range, long countedBytes, long keys, long evictedBytes, long[] uses) {
+record Part(KeyRange range, long countedBytes, long lastingBytes, long keys, long evictedBytes, long[] uses) {
 
     static final int SLICES = 32;
 
     long bytes() {
-        return Math.max(0, countedBytes - evictedBytes);
+        return lastingBytes + evictableBytes();
+    }
+
+    long evictableBytes() {
+        return Math.max(0, slicedBytes() - evictedBytes);
+    }
+
+    private long slicedBytes() {
+        return countedBytes - lastingBytes;
+    }
+
+    Part withLasting(long bytes) {
+        return new Part(range, countedBytes, bytes, keys, evictedBytes, uses);
     }
 
     Part less(long fewerKeys, long fewerBytes) {
-        return new Part(range, countedBytes, Math.max(0, keys - fewerKeys), evictedBytes + fewerBytes, uses);
+        return new Part(
+                range, countedBytes, lastingBytes, Math.max(0, keys - fewerKeys), evictedBytes + fewerBytes, uses);
     }
 
-    /** Returns whether the part has keys, and their last uses are unknown. */
+    /** Returns whether the part has keys that may be evicted, and their last uses are unknown. */
     boolean lacksUses() {
-        return uses.length == 0 && bytes() > 0;
+        return uses.length == 0 && evictableBytes() > 0;
     }
 
     /** Returns what is left of a slice. Eviction has taken the oldest bytes. */
     long sliceBytes(int slice) {
-        long size = Math.ceilDiv(countedBytes, SLICES);
+        long size = Math.ceilDiv(slicedBytes(), SLICES);
         return Math.clamp((slice + 1) * size - evictedBytes, 0, size);
     }
 
     /**
-     * Returns the last use up to which keys may be evicted to free some bytes. It allows an eighth of the part more, so
-     * that a search looks at eight keys at most for each victim.
+     * Returns the last use up to which keys may be evicted to free some bytes. It allows an eighth of the slices more,
+     * so that a search looks at eight evictable keys at most for each victim.
      */
     long cutoff(long wantedBytes) {
-        long slice = (evictedBytes + wantedBytes) / Math.max(1, countedBytes / SLICES) + SLICES / 8;
+        long slice = (evictedBytes + wantedBytes) / Math.max(1, slicedBytes() / SLICES) + SLICES / 8;
         return uses[(int) Math.min(slice, SLICES - 1)];
     }
 }

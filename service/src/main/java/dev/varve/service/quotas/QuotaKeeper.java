@@ -158,7 +158,7 @@ public final class QuotaKeeper implements AutoCloseable {
     public QuotaUse use(Quota quota) {
         Ledger ledger = ledger(quota.prefix());
         return ledger == null
-                ? new QuotaUse(quota, false, false, 0, 0, QuotaMeter.Tally.NONE, QuotaMeter.Tally.NONE)
+                ? new QuotaUse(quota, false, false, 0, 0, 0, QuotaMeter.Tally.NONE, QuotaMeter.Tally.NONE)
                 : ledger.use(nanos());
     }
 

@@ -21,7 +21,26 @@ record Report(byte[] prefix, QuotaMeter.Tally tally, List<Led> parts) {
     /** @param lagBytes what all nodes have written under the prefix since the count began */
     record Led(Part part, long lagBytes) {}
 
-    void write(BodyWriter out) {
+    /** The lasting bytes of all parts follow the last report, where version 0.4 does not read them. */
+    static BodyWriter writeAll(BodyWriter out, List<Report> reports) {
+        out.i32(reports.size());
+        reports.forEach(report -> report.write(out));
+        reports.forEach(report -> report.parts.forEach(led -> out.i64(led.part.lastingBytes())));
+        return out;
+    }
+
+    static List<Report> readAll(BodyReader in) {
+        List<Report> reports = new ArrayList<>();
+        for (int left = in.i32(); left > 0; left--) {
+            reports.add(read(in));
+        }
+        for (Report report : reports) {
+            report.parts.replaceAll(led -> new Led(led.part.withLasting(in.i64Or(0)), led.lagBytes));
+        }
+        return reports;
+    }
+
+    private void write(BodyWriter out) {
         out.shortBytes(prefix)
                 .i64(tally.writtenBytes())
                 .i64(tally.pendingBytes())
@@ -37,7 +56,7 @@ record Report(byte[] prefix, QuotaMeter.Tally tally, List<Led> parts) {
         }
     }
 
-    static Report read(BodyReader in) {
+    private static Report read(BodyReader in) {
         byte[] prefix = in.shortBytes();
         QuotaMeter.Tally tally = new QuotaMeter.Tally(in.i64(), in.i64(), in.i64(), in.i64(), in.i64(), in.i64());
         List<Led> parts = new ArrayList<>();
@@ -45,7 +64,7 @@ record Report(byte[] prefix, QuotaMeter.Tally tally, List<Led> parts) {
             byte[] start = in.longBytes();
             byte[] end = in.longBytes();
             KeyRange range = new KeyRange(start, end.length == 0 ? null : end);
-            parts.add(new Led(new Part(range, in.i64(), in.i64(), in.i64(), readNumbers(in)), in.i64()));
+            parts.add(new Led(new Part(range, in.i64(), 0, in.i64(), in.i64(), readNumbers(in)), in.i64()));
         }
         return new Report(prefix, tally, parts);
     }

@@ -5,9 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.quotas.Quota;
 import dev.varve.commands.quotas.QuotaMeter;
+import dev.varve.commands.quotas.WhenFull;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.storage.KeyRange;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
@@ -17,7 +19,7 @@ import org.junit.jupiter.api.Test;
 final class LedgerTest {
 
     private static final long MIB = 1 << 20;
-    private static final Quota QUOTA = new Quota(1, "c".getBytes(UTF_8), 320 * MIB, true);
+    private static final Quota QUOTA = new Quota(1, "c".getBytes(UTF_8), 320 * MIB, WhenFull.EVICT);
     private static final KeyRange WHOLE = range("c", "d");
     private static final KeyRange LOW = range("c", "cm");
     private static final KeyRange HIGH = range("cm", "d");
@@ -37,7 +39,7 @@ final class LedgerTest {
     /** Enters a count whose slices were last used at successive times. */
     private void count(Ledger on, KeyRange range, long mebibytes, long firstUse) {
         long[] uses = LongStream.range(firstUse, firstUse + Part.SLICES).toArray();
-        on.counted(new Part(range, mebibytes * MIB, mebibytes, 0, uses), on.mark(), now);
+        on.counted(new Part(range, mebibytes * MIB, 0, mebibytes, 0, uses), on.mark(), now);
     }
 
     private void exchange() {
@@ -47,9 +49,8 @@ final class LedgerTest {
 
     private void send(Ledger from, String node, Ledger to) {
         Report report = from.beginExchange();
-        BodyWriter out = new BodyWriter(1);
-        report.write(out);
-        to.merge(node, Report.read(new BodyReader(out.bytes())), now);
+        byte[] message = Report.writeAll(new BodyWriter(1), List.of(report)).bytes();
+        to.merge(node, Report.readAll(new BodyReader(message)).getFirst(), now);
         from.endExchange(report);
     }
 
@@ -100,13 +101,40 @@ final class LedgerTest {
     @Test
     void noShareIsKnownBeforeAllUsesAreAndNoneExceedsHalf() {
         count(a, LOW, 3200, 0);
-        b.counted(new Part(HIGH, MIB, 1, 0, new long[0]), b.mark(), now);
+        b.counted(new Part(HIGH, MIB, 0, 1, 0, new long[0]), b.mark(), now);
         exchange();
         assertThat(a.shareBytes(LOW, now)).isZero();
 
         count(b, HIGH, 0, 0);
         exchange();
         assertThat(a.shareBytes(LOW, now)).isEqualTo(1600 * MIB);
+    }
+
+    @Test
+    void keysWithoutADeadlineAreNoPartOfAShareAndCountOnEveryNode() {
+        Quota expiring = new Quota(1, QUOTA.prefix(), QUOTA.maxBytes(), WhenFull.EVICT_EXPIRING);
+        Ledger low = new Ledger(new QuotaMeter(expiring, () -> {}), 0);
+        Ledger high = new Ledger(new QuotaMeter(expiring, () -> {}), 0);
+        low.counted(new Part(LOW, 300 * MIB, 300 * MIB, 1, 0, new long[0]), low.mark(), now);
+        count(high, HIGH, 64, 0);
+        send(low, "low", high);
+        send(high, "high", low);
+        assertThat(List.of(low.shareBytes(LOW, now), high.shareBytes(HIGH, now)))
+                .containsExactly(0L, 45 * MIB);
+
+        low.counted(new Part(LOW, 320 * MIB, 320 * MIB, 1, 0, new long[0]), low.mark(), now);
+        send(low, "low", high);
+        high.allow(true, false, now);
+        assertThat(high.meter.admit(1, false, 0, () -> {})).isEqualTo(QuotaMeter.Verdict.FULL);
+    }
+
+    @Test
+    void aReportOfVersion04IsOneWithoutTheLastingBytes() {
+        count(a, WHOLE, 300, 0);
+        byte[] message = Report.writeAll(new BodyWriter(1), List.of(a.report())).bytes();
+        byte[] old = Arrays.copyOf(message, message.length - Long.BYTES);
+        b.merge("a", Report.readAll(new BodyReader(old)).getFirst(), now);
+        assertThat(b.use(now).evictableBytes()).isEqualTo(300 * MIB);
     }
 
     @Test

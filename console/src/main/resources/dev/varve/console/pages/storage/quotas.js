@@ -7,7 +7,14 @@ import { card, table } from '../../lib/ui.js';
 /** @import { Quota } from '../../lib/answers.js' */
 
 /** @param {Quota} q */
-const action = (q) => (q.whenFull === 'evict' ? 'Evicts' : q.usedBytes < q.maxBytes ? 'Refuses' : 'Refuses now');
+function action(q) {
+  const refuses = q.usedBytes - q.evictableBytes >= q.maxBytes;
+  if (q.whenFull === 'evict-expiring') {
+    return refuses ? 'Refuses now: full of keys without a deadline'
+      : `Evicts keys with a deadline${q.counted ? ` (${size(q.evictableBytes)})` : ''}`;
+  }
+  return q.whenFull === 'evict' ? 'Evicts' : refuses ? 'Refuses now' : 'Refuses';
+}
 
 /** @param {Quota[]} all */
 export const quotas = (all) => card('Quotas', null, table('Quotas', [

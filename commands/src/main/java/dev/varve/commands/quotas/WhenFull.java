@@ -1,0 +1,67 @@
+package dev.varve.commands.quotas;
+
+import dev.varve.storage.format.ClusterLevel;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/** What a quota does when its prefix is full. The numbers are stored, and never change. */
+public enum WhenFull {
+    /** Refuses writes. */
+    REFUSE(0, "refuse", ClusterLevel.MORE_REDIS),
+    /** Evicts any keys. */
+    EVICT(1, "evict", ClusterLevel.MORE_REDIS),
+    /**
+     * Evicts keys that have a deadline, and refuses writes when the others fill the prefix. Version 0.4 would take its
+     * number for one of the other two.
+     */
+    EVICT_EXPIRING(2, "evict-expiring", ClusterLevel.VERSION_0_5);
+
+    private final int number;
+    private final String text;
+    private final int level;
+
+    WhenFull(int number, String text, int level) {
+        this.number = number;
+        this.text = text;
+        this.level = level;
+    }
+
+    /**
+     * Returns the constant with a number.
+     *
+     * @throws IllegalArgumentException if this version has none
+     */
+    public static WhenFull of(int number) {
+        return Arrays.stream(values())
+                .filter(each -> each.number == number)
+                .findFirst()
+                .orElseThrow(() -> new IllegalArgumentException("a quota has the unknown action " + number));
+    }
+
+    /** Returns the constant with a {@link #text}, or null. */
+    public static @Nullable WhenFull named(String text) {
+        return Arrays.stream(values())
+                .filter(each -> each.text.equals(text))
+                .findFirst()
+                .orElse(null);
+    }
+
+    public int number() {
+        return number;
+    }
+
+    /** Returns the name in requests, answers and metrics. */
+    public String text() {
+        return text;
+    }
+
+    /** Returns the {@link ClusterLevel} that such a quota needs. */
+    public int level() {
+        return level;
+    }
+
+    /** Returns whether a key may be evicted. Its deadline is 0 if it has none. */
+    public boolean mayEvict(long deadlineMicros) {
+        return this == EVICT || (this == EVICT_EXPIRING && deadlineMicros != 0);
+    }
+}
