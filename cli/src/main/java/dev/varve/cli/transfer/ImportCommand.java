@@ -19,6 +19,7 @@ import dev.varve.transfer.check.DataCheck;
 import dev.varve.transfer.dump.DumpFile;
 import dev.varve.transfer.follow.Move;
 import dev.varve.transfer.follow.UnfinishedMoves;
+import dev.varve.transfer.importer.Evictions;
 import dev.varve.transfer.importer.Importer;
 import dev.varve.transfer.importer.Journal;
 import dev.varve.transfer.importer.Loss;
@@ -189,12 +190,15 @@ public final class ImportCommand implements Callable<Integer> {
         items.remarks().forEach(console::say);
         long started = console.ticker().nanos();
         Importer.Result result;
+        List<Loss> losses = new ArrayList<>();
         Progress progress = progress(console, "import", items);
         try (progress;
                 Interruption _ = new Interruption(() -> progress.say(whereItStands(journal)))) {
             Outage outage = new Outage(wait, console.ticker(), progress::say);
+            Evictions evictions = new Evictions(client, outage);
             result = new Importer(client, journal, outage, progress, parallel, keepGoing)
-                    .run(end == null ? items : end.source());
+                    .run(end == null ? items : end.source(), evictions::note);
+            losses.addAll(evictions.losses());
         } catch (IOException | RuntimeException e) {
             journal.close();
             console.say(whereItStands(journal));
@@ -211,7 +215,7 @@ public final class ImportCommand implements Callable<Integer> {
                         result.refused() == 0 ? "" : ", " + result.refused() + " refused"));
         items.findings().forEach(console::say);
         journal.delete();
-        List<Loss> losses = new ArrayList<>(items.losses());
+        losses.addAll(items.losses());
         boolean isDone = end == null || end.finish(result, losses::add);
         isDone &= leaveOut.report(console, losses);
         return isDone && result.refused() == 0 && items.isWhole() ? ExitCode.OK : ExitCode.FAILED;

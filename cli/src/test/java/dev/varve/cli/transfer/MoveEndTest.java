@@ -1,5 +1,6 @@
 package dev.varve.cli.transfer;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.ExitCode;
@@ -73,6 +74,16 @@ class MoveEndTest extends FollowFixture {
         }
     }
 
+    @Test
+    void programsMayStayOnOtherDatabases() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        send(redis, "SELECT 3", "SET moved 1");
+        try (Writer _ = new Writer(redis)) {
+            new Import(as("", redis) + "/3").following().finish();
+        }
+        assertThat(stored()).containsOnlyKeys("moved");
+    }
+
     /** The snapshot resets the count of changes. */
     @Test
     @Follows({
@@ -142,6 +153,9 @@ class MoveEndTest extends FollowFixture {
                 .contains("--allow-empty-source");
         run(ExitCode.FAILED, "import", as("", redis), "--mirror", "--yes");
         assertThat(shell.err()).contains("the source has no keys", "--allow-empty-source");
+        Path log = Files.writeString(directory.resolve("empty.aof"), "REDIS0011\377" + "\0".repeat(8), ISO_8859_1);
+        run(ExitCode.FAILED, "import", log.toString(), "--mirror", "--yes");
+        assertThat(shell.err()).contains("--allow-empty-source");
         assertThat(stored()).containsOnlyKeys("a");
         run(ExitCode.OK, "import", as("", redis), "--mirror", "--yes", "--allow-empty-source");
         assertThat(stored()).isEmpty();

@@ -66,7 +66,7 @@ abstract class RedisFixture {
     Path directory;
 
     VarveServer server;
-    private final List<Process> started = new ArrayList<>();
+    private final Map<Integer, Process> started = new TreeMap<>();
     final Shell shell = new Shell();
 
     @BeforeEach
@@ -87,7 +87,7 @@ abstract class RedisFixture {
     @AfterEach
     void stop() throws InterruptedException {
         server.close();
-        for (Process redis : started) {
+        for (Process redis : started.values()) {
             redis.destroyForcibly();
             redis.waitFor();
         }
@@ -98,13 +98,33 @@ abstract class RedisFixture {
         Path home = Files.createDirectory(directory.resolve("redis-" + port));
         String settings = "port " + port + "\nbind 127.0.0.1\nsave \"\"\nrequirepass s3cret\nmasterauth s3cret\ndir "
                 + home + "\n" + String.join("\n", more) + "\n";
+        Files.writeString(home.resolve("redis.conf"), settings);
+        return launchRedis(port);
+    }
+
+    void killRedis(RedisAddress redis) {
+        Objects.requireNonNull(started.get(redis.port()))
+                .destroyForcibly()
+                .onExit()
+                .join();
+    }
+
+    /** The server comes back with its settings, and without its keys. */
+    void restartRedis(RedisAddress redis) throws Exception {
+        killRedis(redis);
+        launchRedis(redis.port());
+    }
+
+    private RedisAddress launchRedis(int port) throws Exception {
+        Path home = directory.resolve("redis-" + port);
         try {
-            started.add(new ProcessBuilder(PROGRAM, "-")
-                    .redirectInput(Files.writeString(home.resolve("redis.conf"), settings)
-                            .toFile())
-                    .redirectErrorStream(true)
-                    .redirectOutput(home.resolve("redis.log").toFile())
-                    .start());
+            started.put(
+                    port,
+                    new ProcessBuilder(PROGRAM, "-")
+                            .redirectInput(home.resolve("redis.conf").toFile())
+                            .redirectErrorStream(true)
+                            .redirectOutput(home.resolve("redis.log").toFile())
+                            .start());
         } catch (IOException e) {
             Assumptions.abort(MissingTool.skip("redis-server is not installed: " + e.getMessage()));
         }

@@ -15,6 +15,11 @@ import org.junit.jupiter.api.function.Executable;
 /** A proxy before a local port. It holds back the first request with a certain text, and runs an action meanwhile. */
 final class Tripwire implements AutoCloseable {
 
+    /** An action throws this to drop the request that was held back. */
+    static final class Cut extends IOException {
+        private static final long serialVersionUID = 1L;
+    }
+
     private final ServerSocket listener = new ServerSocket(0, 100, InetAddress.getLoopbackAddress());
     private final AtomicBoolean isTripped = new AtomicBoolean();
     private final CompletableFuture<Void> done = new CompletableFuture<>();
@@ -83,10 +88,13 @@ final class Tripwire implements AutoCloseable {
         }
     }
 
-    private void trip() {
+    private void trip() throws Cut {
         try {
             action.execute();
             done.complete(null);
+        } catch (Cut e) {
+            done.complete(null);
+            throw e;
         } catch (Throwable e) {
             done.completeExceptionally(e);
         }

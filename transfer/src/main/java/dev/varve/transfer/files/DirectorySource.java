@@ -2,6 +2,7 @@ package dev.varve.transfer.files;
 
 import dev.varve.transfer.Prefix;
 import dev.varve.transfer.importer.Item;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -34,7 +35,7 @@ public final class DirectorySource implements Source {
             public FileVisitResult visitFile(Path file, BasicFileAttributes attributes) {
                 byte[] key = PathKeys.key(root, file);
                 if (!attributes.isRegularFile()) {
-                    passedOver.special();
+                    passedOver.special(key);
                 } else if (!passedOver.isOfMac(key)) {
                     byte[] whole = Prefix.add(prefix, key);
                     files.add(new Found(whole, file, attributes.size(), checksum(whole, attributes)));
@@ -64,6 +65,11 @@ public final class DirectorySource implements Source {
             crc.update('\n');
         }
         return Long.toHexString(crc.getValue());
+    }
+
+    @Override
+    public List<Loss> losses() {
+        return passedOver.losses();
     }
 
     @Override

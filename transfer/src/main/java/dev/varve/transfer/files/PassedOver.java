@@ -1,5 +1,8 @@
 package dev.varve.transfer.files;
 
+import dev.varve.client.Keys;
+import dev.varve.transfer.Wording;
+import dev.varve.transfer.importer.Loss;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
@@ -10,12 +13,17 @@ final class PassedOver {
     private static final String MAC_FOLDER = "__MACOSX/";
     private static final String MAC_FILE = ".DS_Store";
 
+    private static final int NAMED_MAX = 5;
+
+    private final List<String> examples = new ArrayList<>();
     private int special;
     private int ofMac;
 
     /** Counts a link, a socket or a device. */
-    void special() {
-        special++;
+    void special(byte[] key) {
+        if (++special <= NAMED_MAX) {
+            examples.add(Keys.show(key));
+        }
     }
 
     /** Whether macOS has made the file for itself, which is counted then. */
@@ -26,15 +34,16 @@ final class PassedOver {
         return is;
     }
 
-    /** What was counted, in a sentence; none if there was nothing. */
+    /** The files of macOS hold no data of the user, so a remark is enough. */
     List<String> remarks() {
-        List<String> parts = new ArrayList<>();
-        if (special > 0) {
-            parts.add(special + " symbolic links and special files");
-        }
-        if (ofMac > 0) {
-            parts.add(ofMac + " files that macOS adds (" + MAC_FILE + ", " + MAC_FOLDER + ")");
-        }
-        return parts.isEmpty() ? List.of() : List.of("Skipping " + String.join(" and ", parts) + ".");
+        return ofMac == 0
+                ? List.of()
+                : List.of("Skipping " + ofMac + " files that macOS adds (" + MAC_FILE + ", " + MAC_FOLDER + ").");
+    }
+
+    List<Loss> losses() {
+        String count = Wording.count(special, "symbolic link or special file", "symbolic links and special files");
+        String names = (special > NAMED_MAX ? ", such as " : ": ") + String.join(", ", examples);
+        return special == 0 ? List.of() : List.of(new Loss(Loss.Kind.LINKS, "Left out " + count + names + "."));
     }
 }

@@ -5,6 +5,7 @@ import dev.varve.client.Keys;
 import dev.varve.transfer.Prefix;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.importer.Item;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
 import java.io.IOException;
 import java.io.InputStream;
@@ -141,7 +142,7 @@ public final class ZipSource implements Source {
             return;
         }
         if (entry.isUnixSymlink()) { // An entry of any other type has content, such as one that came from a pipe.
-            passedOver.special();
+            passedOver.special(key);
         } else if (!passedOver.isOfMac(key)) {
             files.add(new Found(Prefix.add(prefix, key), entry));
         }
@@ -173,6 +174,11 @@ public final class ZipSource implements Source {
         long noTimeMillis = ZipSink.NO_TIME.toInstant(ZoneOffset.UTC).toEpochMilli();
         return Math.abs(entry.getTime() - noTimeMillis) <= ZONE_OFFSET_MAX.toMillis()
                 && entry.getGeneralPurposeBit().usesUTF8ForNames();
+    }
+
+    @Override
+    public List<Loss> losses() {
+        return passedOver.losses();
     }
 
     @Override

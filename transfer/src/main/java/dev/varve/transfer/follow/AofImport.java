@@ -8,7 +8,9 @@ import dev.varve.transfer.dump.CommandInput;
 import dev.varve.transfer.dump.DumpFile;
 import dev.varve.transfer.dump.RdbSource;
 import dev.varve.transfer.text.CountedInput;
+import java.io.File;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Set;
 
@@ -27,6 +29,7 @@ public final class AofImport {
     private final AofFiles files;
     private final Rewriter rewriter;
     private int checkedDatabase;
+    private boolean hasWrites;
     private long keys;
     private long commands;
 
@@ -46,6 +49,7 @@ public final class AofImport {
         } catch (TransferException e) {
             throw new TransferException(e.getMessage() + " Nothing was imported.", e);
         }
+        move.countSourceBy(_ -> hasWrites || hasKey(parts.getFirst()) ? Integer.MAX_VALUE : 0);
         if (move.begin(origin, List.of(Slots.ALL))) {
             try (Replay replay = new Replay(move, Slots.ALL)) {
                 if (replay.position() == null) {
@@ -58,7 +62,31 @@ public final class AofImport {
                             + Wording.count(commands, "command") + " in "
                             + Wording.elapsed(move.ticker().nanos() - started) + ".");
         }
-        move.finish();
+        move.finish(Move.NO_FINGERPRINT, () -> parts.forEach(this::requireSameSize));
+    }
+
+    private boolean hasKey(AofFiles.Part first) {
+        if (first.snapshotBytes() == 0) {
+            return false;
+        }
+        try (CountedInput in = DumpFile.open(first.file(), _ -> {});
+                RdbSource snapshot = snapshot(first, in)) {
+            return snapshot.next() != null;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private RdbSource snapshot(AofFiles.Part first, CountedInput in) {
+        RdbSource.Extent extent = new RdbSource.Extent(first.snapshotBytes(), false);
+        return RdbSource.before(first.file().path(), in, move.scope(), extent);
+    }
+
+    /** A file in an archive has no size of its own on the disk, and does not grow. */
+    private void requireSameSize(AofFiles.Part part) {
+        if (new File(part.file().path()).length() > part.file().sizeBytes()) {
+            move.missed(part.file() + " has grown during its import, so its Redis still takes writes.");
+        }
     }
 
     private void check(byte[][] command) {
@@ -66,6 +94,7 @@ public final class AofImport {
         if (name.equals("SELECT")) {
             checkedDatabase = Replay.number(command, 1);
         } else if (!NOT_REWRITTEN.contains(name)) {
+            hasWrites = true;
             try {
                 var _ = rewriter.steps(command, checkedDatabase);
             } catch (TransferException e) {
@@ -78,9 +107,8 @@ public final class AofImport {
         if (first.snapshotBytes() == 0) {
             replay.beginCopy();
         } else {
-            RdbSource.Extent extent = new RdbSource.Extent(first.snapshotBytes(), false);
             try (CountedInput in = DumpFile.open(first.file(), _ -> {});
-                    RdbSource snapshot = RdbSource.before(first.file().path(), in, move.scope(), extent)) {
+                    RdbSource snapshot = snapshot(first, in)) {
                 keys = replay.copy(snapshot);
             }
         }

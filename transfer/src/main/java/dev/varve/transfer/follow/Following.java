@@ -62,13 +62,13 @@ public final class Following {
         } else {
             watch.begin();
             if (move.hasOtherFingerprint(watch.fingerprint())) {
-                missed("Redis was restarted or has taken writes since the last step began.");
+                move.missed("Redis was restarted or has taken writes since the last step began.");
             }
         }
         move.finish(watch.fingerprint(), () -> {
             String writes = watch.writes();
             if (writes != null) {
-                missed(writes);
+                move.missed(writes);
             } else {
                 watch.warnOfIdleWriters();
             }
@@ -86,17 +86,6 @@ public final class Following {
             String remedy = " Stop the writers, and repeat the command. Varve would lack their next writes.";
             throw new TransferException(new Loss(Loss.Kind.WRITES, writes + remedy).refusal());
         }
-    }
-
-    /** Once the last step has begun, keys may have expired. So only a new copy can bring further writes. */
-    private void missed(String writes) {
-        if (!move.leavesOut(Loss.Kind.WRITES)) {
-            throw new TransferException(
-                    writes + " Varve may lack these writes, and the last step of the move has begun."
-                            + " If no program uses Varve yet, stop the writers, and copy again with --restart --mirror --yes"
-                            + " --replace-live-data. To keep the data as they are, add --finish.");
-        }
-        move.display().say(writes + " Varve may lack these writes.");
     }
 
     private void follow(Masters masters, SourceWatch watch) {

@@ -45,7 +45,7 @@ public final class Move {
     private static final int FORBIDDEN = 403;
 
     // In the last step, the offset of a position is one of these, or the fingerprint of the source.
-    private static final long NO_FINGERPRINT = 0;
+    static final long NO_FINGERPRINT = 0;
     private static final long INCOMPLETE_COPY = -1;
 
     /**
@@ -392,6 +392,10 @@ public final class Move {
         reached.put(stateKey(slots), at);
     }
 
+    synchronized @Nullable Position reached(Slots slots) {
+        return reached.get(stateKey(slots));
+    }
+
     /** Takes the last step of a move whose source is gone. Returns false if its copy was incomplete. */
     public boolean finishAsItIs() {
         Map<String, Position> stored = positions();
@@ -416,9 +420,19 @@ public final class Move {
         return reached.values().stream().anyMatch(at -> at.offset() != fingerprint);
     }
 
-    /** Takes the last step of a move whose source cannot change. */
-    void finish() {
-        finish(NO_FINGERPRINT, () -> {});
+    /**
+     * Reports writes that the source has taken too late. Once the last step has begun, keys may have expired. So only a
+     * new copy can bring these writes.
+     *
+     * @throws TransferException unless the user leaves them out
+     */
+    void missed(String writes) {
+        if (!leavesOut(Loss.Kind.WRITES)) {
+            throw new TransferException(writes + " Varve may lack these writes, and the last step of the move has"
+                    + " begun. If no program uses Varve yet, stop the writers, and copy again with --restart --mirror"
+                    + " --yes --replace-live-data. To keep the data as they are, add --finish.");
+        }
+        display.say(writes + " Varve may lack these writes.");
     }
 
     /**

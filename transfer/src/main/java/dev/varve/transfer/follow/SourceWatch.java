@@ -95,11 +95,20 @@ final class SourceWatch {
         for (Slots slots : masters.slots()) {
             WriteCounts before = Objects.requireNonNull(counts.get(slots));
             WriteCounts now = ask(slots, WriteCounts::of);
-            if (now.hasWritesSince(before)) {
+            if (now.hasWritesSince(before) && !isOnlyInOtherDatabases(slots)) {
                 found.add(now.describeSince(before, "after the order to switch", clients(slots)));
             }
         }
         return found.isEmpty() ? null : String.join(" ", found);
+    }
+
+    /** Programs may stay on the databases that are not moved. */
+    private boolean isOnlyInOtherDatabases(Slots slots) {
+        Position at = move.reached(slots);
+        return !move.scope().mapping().allDatabases()
+                && at != null
+                && at.isInStream()
+                && ask(slots, (redis, master) -> StreamTail.isOutside(move.scope(), at, redis, master));
     }
 
     /** Names the programs that were quiet during the watch, but may write again. */

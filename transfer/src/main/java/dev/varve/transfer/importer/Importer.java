@@ -28,6 +28,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.ObjectWriteContext;
@@ -118,6 +119,11 @@ public final class Importer {
      * @throws VarveException if the server refuses an entry, or stays away for too long
      */
     public Result run(Source source) throws IOException {
+        return run(source, _ -> {});
+    }
+
+    /** The same, and passes each item to an observer, on this thread. */
+    public Result run(Source source, Consumer<Item> observer) throws IOException {
         long skipped = 0;
         long sampleEvery = Math.max(1, journal.count() / SAMPLES);
         long count = 0;
@@ -142,6 +148,7 @@ public final class Importer {
                     break;
                 }
                 count++;
+                observer.accept(item);
                 if (probeKey == null && checkStore(item.key())) {
                     probeKey = item.key();
                 }

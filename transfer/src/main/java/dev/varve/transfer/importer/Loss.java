@@ -15,6 +15,8 @@ public record Loss(Kind kind, String message) {
         COLUMNS,
         /** The other databases of a Redis whose address names none. */
         DATABASES,
+        /** The keys that a quota of the target evicts. */
+        EVICTED,
         /** The libraries of Redis functions. */
         FUNCTIONS,
         /** The leases of etcd. */

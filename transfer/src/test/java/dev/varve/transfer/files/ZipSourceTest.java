@@ -118,11 +118,7 @@ class ZipSourceTest {
         int link = header(zip, 1);
         zip.put(link + 5, (byte) 3).putShort(link + 40, (short) 0xA1FF);
         ZipSource source = open(zip);
-        assertThat(source.remarks())
-                .hasSize(1)
-                .first()
-                .asString()
-                .contains("1 symbolic links", "2 files that macOS adds");
+        assertThat(source.remarks()).hasSize(1).first().asString().contains("2 files that macOS adds");
         assertThat(read(source)).containsOnlyKeys("-");
     }
 
