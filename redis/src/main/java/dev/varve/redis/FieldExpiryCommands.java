@@ -8,13 +8,14 @@ import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.collections.HashRows.Deadline;
 import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.KeyType;
-import dev.varve.commands.operations.Numbers;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.Times;
 import dev.varve.redis.types.Hash;
 import dev.varve.storage.format.ClusterLevel;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.ToLongBiFunction;
 import org.jspecify.annotations.Nullable;
@@ -29,7 +30,6 @@ final class FieldExpiryCommands {
     private static final int CHANGED = 1;
     private static final int DELETED = 2;
 
-    private static final String MISPLACED = "ERR Mandatory argument FIELDS is missing or not at the right position";
     private static final String NOT_POSITIVE = "ERR Number of fields must be a positive integer";
 
     /** The forms of a time, by their options. */
@@ -78,22 +78,64 @@ final class FieldExpiryCommands {
         }
     }
 
+    /** A condition on the present deadline. As in Valkey, {@code XX} can join {@code GT} or {@code LT}. */
+    private enum Condition {
+        NX,
+        XX,
+        GT,
+        LT;
+
+        static @Nullable Condition at(Arguments arguments, int index) {
+            for (Condition condition : values()) {
+                if (index < arguments.size() && arguments.is(index, condition.name())) {
+                    return condition;
+                }
+            }
+            return null;
+        }
+
+        /** Adds the conditions from an index on, and returns the index behind them. */
+        static int read(Call call, int index, Set<Condition> conditions) {
+            int i = index;
+            for (Condition condition = at(call, i); condition != null; condition = at(call, ++i)) {
+                conditions.add(condition);
+            }
+            if (conditions.size() > 1 && (conditions.contains(NX) || conditions.containsAll(List.of(GT, LT)))) {
+                throw new CommandException("ERR Multiple condition flags specified");
+            }
+            return i;
+        }
+
+        boolean holds(@Nullable Deadline present, Deadline wanted) {
+            return switch (this) {
+                case NX -> present == null;
+                case XX -> present != null;
+                case GT -> present != null && wanted.wallMillis() > present.wallMillis();
+                case LT -> present == null || wanted.wallMillis() < present.wallMillis();
+            };
+        }
+    }
+
     /**
      * The options of {@code HGETEX} or {@code HSETEX}.
      *
      * @param other whether the command has its option without a time: {@code PERSIST} or {@code KEEPTTL}
      * @param condition the index of {@code FNX} or {@code FXX}; 0 for none
-     * @param first the index of the first field
      */
-    private record Options(@Nullable Deadline deadline, boolean other, int condition, int first) {
+    private record Options(@Nullable Deadline deadline, boolean other, int condition, FieldList fields) {
 
         static Options parse(Call call, boolean sets) {
             String otherWord = sets ? "KEEPTTL" : "PERSIST";
             Deadline deadline = null;
             boolean other = false;
             int condition = 0;
-            int i = 2;
-            for (; i + 1 < call.size() && !call.is(i, "FIELDS"); i++) {
+            FieldList fields = null;
+            for (int i = 2; fields == null || i < call.size(); i++) {
+                if (fields == null && (i + 1 >= call.size() || call.is(i, "FIELDS"))) {
+                    fields = FieldList.beforeOptions(call, i, sets ? 2 : 1, "ERR invalid number of fields");
+                    i = fields.end() - 1;
+                    continue;
+                }
                 Unit unit = Unit.at(call, i);
                 if (sets && (call.is(i, "FNX") || call.is(i, "FXX"))) {
                     if (condition > 0) {
@@ -101,17 +143,18 @@ final class FieldExpiryCommands {
                     }
                     condition = i;
                 } else if (unit == null && !call.is(i, otherWord)) {
-                    throw new CommandException("ERR unknown argument: " + call.shown(i));
+                    throw unknownArgument(call, i);
                 } else if (other || deadline != null) {
                     throw new CommandException(
                             "ERR Only one of EX, PX, EXAT, PXAT or " + otherWord + " arguments can be specified");
+                } else if (unit != null && i + 1 == call.size()) {
+                    throw new CommandException("ERR missing expire time");
                 } else {
                     other = unit == null;
                     deadline = unit == null ? null : unit.parse(call, ++i);
                 }
             }
-            return new Options(
-                    deadline, other, condition, fields(call, i, sets ? 2 : 1, "ERR invalid number of fields"));
+            return new Options(deadline, other, condition, fields);
         }
     }
 
@@ -146,55 +189,68 @@ final class FieldExpiryCommands {
 
     static Family family() {
         return new Family("hash", ClusterLevel.MORE_REDIS)
-                .write("hexpire", -6, Keys.FIRST, (call, out) -> expire(call, out, Unit.EX), DENY_OOM, FAST)
-                .write("hpexpire", -6, Keys.FIRST, (call, out) -> expire(call, out, Unit.PX), DENY_OOM, FAST)
-                .write("hexpireat", -6, Keys.FIRST, (call, out) -> expire(call, out, Unit.EXAT), DENY_OOM, FAST)
-                .write("hpexpireat", -6, Keys.FIRST, (call, out) -> expire(call, out, Unit.PXAT), DENY_OOM, FAST)
+                .write("hexpire", -6, Keys.FIRST, expire(Unit.EX), DENY_OOM, FAST)
+                .write("hpexpire", -6, Keys.FIRST, expire(Unit.PX), DENY_OOM, FAST)
+                .write("hexpireat", -6, Keys.FIRST, expire(Unit.EXAT), DENY_OOM, FAST)
+                .write("hpexpireat", -6, Keys.FIRST, expire(Unit.PXAT), DENY_OOM, FAST)
                 .write("hpersist", -5, Keys.FIRST, FieldExpiryCommands::hpersist, FAST)
                 .read("httl", -5, Keys.FIRST, (call, out) -> time(call, out, Unit.EX), FAST)
                 .read("hpttl", -5, Keys.FIRST, (call, out) -> time(call, out, Unit.PX), FAST)
                 .read("hexpiretime", -5, Keys.FIRST, (call, out) -> time(call, out, Unit.EXAT), FAST)
                 .read("hpexpiretime", -5, Keys.FIRST, (call, out) -> time(call, out, Unit.PXAT), FAST)
                 .write("hgetdel", -5, Keys.FIRST, FieldExpiryCommands::hgetdel, FAST, TAKES)
-                .write("hgetex", -5, Keys.FIRST, FieldExpiryCommands::hgetex, FAST)
-                .write("hsetex", -6, Keys.FIRST, FieldExpiryCommands::hsetex, DENY_OOM, FAST);
+                .write("hgetex", -5, Keys.FIRST, anyOrder(FieldExpiryCommands::hgetex, 1), FAST)
+                .write("hsetex", -6, Keys.FIRST, anyOrder(FieldExpiryCommands::hsetex, 2), DENY_OOM, FAST);
+    }
+
+    private static LaterOptions anyOrder(RedisCommand.Function function, int width) {
+        return new LaterOptions(
+                function, ClusterLevel.VERSION_0_5, arguments -> FieldList.hasOptionsBehind(arguments, width));
+    }
+
+    private static LaterOptions expire(Unit unit) {
+        return new LaterOptions(
+                (call, out) -> expire(call, out, unit),
+                ClusterLevel.VERSION_0_5,
+                arguments -> Condition.at(arguments, 4) != null || FieldList.hasOptionsBehind(arguments, 1));
+    }
+
+    private static CommandException unknownArgument(Call call, int index) {
+        return new CommandException("ERR unknown argument: " + call.shown(index));
     }
 
     private static void expire(Call call, ReplyWriter out, Unit unit) {
         Hash hash = hash(call);
         Deadline deadline = unit.parse(call, 2);
-        String condition = call.shown(3).toUpperCase(Locale.ROOT);
-        int index = List.of("NX", "XX", "GT", "LT").contains(condition) ? 4 : 3;
-        int first = fields(call, index, 1, "ERR Parameter `numFields` should be greater than 0");
+        Set<Condition> conditions = EnumSet.noneOf(Condition.class);
+        FieldList fields = FieldList.beforeOptions(
+                call, Condition.read(call, 3, conditions), 1, "ERR Parameter `numFields` should be greater than 0");
+        int end = Condition.read(call, fields.end(), conditions);
+        if (end < call.size()) {
+            throw unknownArgument(call, end);
+        }
         Changes changes = new Changes();
-        numbers(call, out, hash, first, (found, name) -> {
+        numbers(call, out, hash, fields, (found, name) -> {
             Deadline present = found.deadline(name);
-            boolean holds = switch (condition) {
-                case "NX" -> present == null;
-                case "XX" -> present != null;
-                case "GT" -> present != null && deadline.wallMillis() > present.wallMillis();
-                case "LT" -> present == null || deadline.wallMillis() < present.wallMillis();
-                default -> true;
-            };
-            return !holds ? UNCHANGED : changes.setDeadline(found, name, deadline);
+            for (Condition condition : conditions) {
+                if (!condition.holds(present, deadline)) {
+                    return UNCHANGED;
+                }
+            }
+            return changes.setDeadline(found, name, deadline);
         });
         changes.emit(call);
     }
 
     private static void hpersist(Call call, ReplyWriter out) {
         Changes changes = new Changes();
-        numbers(
-                call,
-                out,
-                hash(call),
-                fields(call, 2, 1, NOT_POSITIVE),
-                (hash, name) -> changes.setDeadline(hash, name, null));
+        numbers(call, out, hash(call), fields(call), (hash, name) -> changes.setDeadline(hash, name, null));
         changes.emit(call);
     }
 
     private static void time(Call call, ReplyWriter out, Unit unit) {
         Times now = call.view().times(); // Not later than the time of the hash.
-        numbers(call, out, hash(call), fields(call, 2, 1, NOT_POSITIVE), (hash, name) -> {
+        numbers(call, out, hash(call), fields(call), (hash, name) -> {
             Deadline deadline = hash.deadline(name);
             return deadline == null ? NO_DEADLINE : unit.of(deadline, now);
         });
@@ -202,9 +258,13 @@ final class FieldExpiryCommands {
 
     /** Replies with a number for each field. The function gets those that exist. */
     private static void numbers(
-            Call call, ReplyWriter out, @Nullable Hash hash, int first, ToLongBiFunction<Hash, byte[]> function) {
-        out.array(call.size() - first);
-        for (int i = first; i < call.size(); i++) {
+            Call call,
+            ReplyWriter out,
+            @Nullable Hash hash,
+            FieldList fields,
+            ToLongBiFunction<Hash, byte[]> function) {
+        out.array(fields.end() - fields.first());
+        for (int i = fields.first(); i < fields.end(); i++) {
             byte[] name = call.bytes(i);
             out.integer(hash == null || !hash.contains(name) ? MISSING : function.applyAsLong(hash, name));
         }
@@ -212,7 +272,7 @@ final class FieldExpiryCommands {
 
     private static void hgetdel(Call call, ReplyWriter out) {
         Changes changes = new Changes();
-        values(call, out, hash(call), fields(call, 2, 1, NOT_POSITIVE), changes::remove);
+        values(call, out, hash(call), fields(call), changes::remove);
         changes.emit(call);
     }
 
@@ -220,7 +280,7 @@ final class FieldExpiryCommands {
         Hash hash = hash(call);
         Options options = Options.parse(call, false);
         Changes changes = new Changes();
-        values(call, out, hash, options.first, (found, name) -> {
+        values(call, out, hash, options.fields, (found, name) -> {
             if (options.other || options.deadline != null) {
                 changes.setDeadline(found, name, options.deadline);
             }
@@ -230,9 +290,9 @@ final class FieldExpiryCommands {
 
     /** Replies with the value of each field, and then changes that field if it exists. */
     private static void values(
-            Call call, ReplyWriter out, @Nullable Hash hash, int first, BiConsumer<Hash, byte[]> change) {
-        out.array(call.size() - first);
-        for (int i = first; i < call.size(); i++) {
+            Call call, ReplyWriter out, @Nullable Hash hash, FieldList fields, BiConsumer<Hash, byte[]> change) {
+        out.array(fields.end() - fields.first());
+        for (int i = fields.first(); i < fields.end(); i++) {
             byte[] value = hash == null ? null : hash.get(call.bytes(i));
             out.bulkOrNil(value);
             if (hash != null && value != null) {
@@ -244,7 +304,7 @@ final class FieldExpiryCommands {
     private static void hsetex(Call call, ReplyWriter out) {
         Options options = Options.parse(call, true);
         Hash present = hash(call);
-        for (int i = options.first; options.condition > 0 && i < call.size(); i += 2) {
+        for (int i = options.fields.first(); options.condition > 0 && i < options.fields.end(); i += 2) {
             if (call.is(options.condition, "FXX") != (present != null && present.contains(call.bytes(i)))) {
                 out.integer(0);
                 return;
@@ -252,7 +312,7 @@ final class FieldExpiryCommands {
         }
         Hash hash = present != null ? present : hash(call, call.view().create(call.key(1), KeyType.HASH));
         Changes changes = new Changes();
-        for (int i = options.first; i < call.size(); i += 2) {
+        for (int i = options.fields.first(); i < options.fields.end(); i += 2) {
             if (options.other) {
                 hash.update(call.bytes(i), call.bytes(i + 1));
             } else {
@@ -265,23 +325,9 @@ final class FieldExpiryCommands {
         out.integer(1);
     }
 
-    /**
-     * Checks the word {@code FIELDS} at an index, and the count behind it. Returns the index of the first field.
-     *
-     * @param width the number of arguments for each field
-     */
-    private static int fields(Call call, int index, int width, String notPositive) {
-        if (index + 1 >= call.size() || !call.is(index, "FIELDS")) {
-            throw new CommandException(MISPLACED);
-        }
-        Long count = Numbers.parse(call.bytes(index + 1));
-        int rest = call.size() - index - 2;
-        if (count == null || count < 1) {
-            throw new CommandException(notPositive);
-        } else if (count != rest / width || rest % width != 0) {
-            throw new CommandException("ERR The `numfields` parameter must match the number of arguments");
-        }
-        return index + 2;
+    /** Returns the fields of a command without options. */
+    private static FieldList fields(Call call) {
+        return FieldList.last(call, 2, 1, NOT_POSITIVE);
     }
 
     private static @Nullable Hash hash(Call call) {

@@ -103,6 +103,37 @@ class FieldExpiryTest {
     }
 
     @Test
+    void optionsMayFollowTheFields() throws IOException {
+        start(ClusterLevel.HIGHEST);
+        expect("""
+                HSETEX h FIELDS 2 ex 1 fields 2 FNX EX 100 = :1 | HSETEX h FIELDS 1 ex 3 KEEPTTL = :1 | HSET h nx 4 = :1
+                HTTL h FIELDS 3 ex fields nx = *3 :100 :100 :-1 | HEXPIRE h 90 XX LT FIELDS 2 ex nx = *2 :1 :0
+                HEXPIRE h 50 FIELDS 2 ex nx NX = *2 :0 :1 | HGETEX h FIELDS 1 ex PERSIST = *1 $1 3
+                HGETEX h FIELDS 1 fields PX 7000 = *1 $1 2 | HTTL h FIELDS 3 ex fields nx = *3 :-1 :7 :50
+                HEXPIRE h 5 NX FIELDS 1 ex XX = -ERR Multiple condition flags specified
+                HEXPIRE h 5 FIELDS 1 ex NX EX = -ERR unknown argument: EX
+                HEXPIRE h 5 FIELDS 1 ex other = -ERR The `numfields` parameter must match the number of arguments
+                HPERSIST h FIELDS 1 ex NX = -ERR The `numfields` parameter must match the number of arguments
+                HSETEX h FIELDS 1 ex 9 EX = -ERR missing expire time
+                HSETEX h EX 1 FIELDS 1 ex 9 PX 3 = -ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified
+                HGET h ex = $1 3 | HTTL h FIELDS 1 ex = *1 :-1
+                """);
+    }
+
+    @Test
+    void optionsBehindTheFieldsNeedLevelNine() throws IOException {
+        start(ClusterLevel.VERSION_0_5 - 1);
+        expect("HSETEX h EX 9 FIELDS 2 a 1 ex 2 = :1 | HEXPIRE h 9 XX FIELDS 2 a nx = *2 :1 :-2");
+        for (String command : List.of(
+                "HSETEX h FIELDS 1 a 1 EX 9",
+                "HGETEX h FIELDS 1 a PERSIST",
+                "HEXPIRE h 9 FIELDS 1 a XX",
+                "HEXPIRE h 9 XX LT FIELDS 1 a")) {
+            assertThat(call(command)).as(command).startsWith("-").contains("level 9");
+        }
+    }
+
+    @Test
     void nobodySeesAnOverdueField() throws Exception {
         start(ClusterLevel.HIGHEST);
         expect("""
