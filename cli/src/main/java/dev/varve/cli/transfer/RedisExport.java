@@ -14,7 +14,6 @@ import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisFunctions;
 import dev.varve.transfer.redis.RedisKey;
-import dev.varve.transfer.redis.RedisSentinels;
 import dev.varve.transfer.redis.RedisSink;
 import dev.varve.transfer.redis.RedisTarget;
 import java.io.IOException;
@@ -55,7 +54,7 @@ final class RedisExport {
     RedisSink open(RedisAddress address, ConnectionOptions connection, byte[] prefix, boolean overwrite, Meter keys)
             throws IOException {
         Map<String, byte[]> libraries = libraries(connection);
-        RedisTarget target = new RedisTarget(address, new RedisSentinels(tls.connector(address, connection)));
+        RedisTarget target = new RedisTarget(address, tls.connector(address, connection));
         try {
             if (!overwrite) {
                 target.requireEmpty(onlyDatabase(address, prefix));

@@ -4,7 +4,6 @@ import dev.varve.cli.ArgumentText;
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Usage;
 import dev.varve.transfer.redis.RedisAddress;
-import dev.varve.transfer.redis.RedisSentinels;
 import dev.varve.transfer.redis.RedisSource;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
@@ -52,6 +51,6 @@ final class RedisOptions {
 
     /** Returns what opens connections to Redis, and to the other nodes of its cluster. */
     RedisSource.Connector connector(RedisAddress address, ConnectionOptions connection) {
-        return new RedisSentinels(tls.connector(address, connection));
+        return tls.connector(address, connection);
     }
 }

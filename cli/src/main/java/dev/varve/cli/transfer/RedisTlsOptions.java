@@ -9,6 +9,7 @@ import dev.varve.cli.Usage;
 import dev.varve.server.ClientCertificate;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;
+import dev.varve.transfer.redis.RedisSentinels;
 import dev.varve.transfer.redis.RedisSource;
 import dev.varve.transfer.redis.ServerTrust;
 import java.io.ByteArrayInputStream;
@@ -76,7 +77,8 @@ final class RedisTlsOptions {
             throw new Usage(NAME + " takes a name from the certificate of Redis, such as cache.example.com.");
         }
         SSLContext tls = address.tls() ? tls(hasAuthorities ? connection : null) : null;
-        return node -> RedisConnection.open(node, tls, name == null ? node.host() : name, connection.timeout());
+        return new RedisSentinels(
+                node -> RedisConnection.open(node, tls, name == null ? node.host() : name, connection.timeout()));
     }
 
     /** @param trusting names the authorities; null for those of the JDK */

@@ -63,7 +63,8 @@ final class SourceOptions {
                 "Or the files of Redis: dump.rdb, an AOF file, or a directory, zip or tar file with them. All their"
                         + " databases are imported.",
                 "Or a Redis database: redis://[[USER:]PASSWORD@]HOST[:PORT][/DB], or rediss:// for TLS. The variable"
-                        + " REDISCLI_AUTH hides the password from other users of this machine."
+                        + " REDISCLI_AUTH hides the password from other users of this machine.",
+                "Or the master that sentinels name: redis+sentinel://HOST[:PORT],.../NAME[/DB]."
             })
     void source(String text) {
         source = withScheme(text);

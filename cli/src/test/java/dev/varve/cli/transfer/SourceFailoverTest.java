@@ -62,10 +62,10 @@ class SourceFailoverTest extends FollowFixture {
 
     /** Leaves a move unfinished, at a command that it can apply later. */
     private void stopAtNextPush(Import moving, RedisAddress master) throws Exception {
-        send(varve(), "SET list in-the-way");
-        send(master, "INCR n", "RPUSH list a", "INCR n");
+        send(varve(), "SET {n}list in-the-way");
+        send(master, "MULTI", "INCR n", "RPUSH {n}list a", "INCR n", "EXEC");
         assertThat(moving.ends(ExitCode.FAILED)).contains("WRONGTYPE");
-        send(varve(), "DEL list");
+        send(varve(), "DEL {n}list");
     }
 
     @Test
@@ -84,6 +84,20 @@ class SourceFailoverTest extends FollowFixture {
                 .contains("where this import writes");
         assertThat(new Import(as("", replica)).following().finish()).doesNotContain("Copied");
         assertThat(call(varve(), "GET n")).isEqualTo("4");
+    }
+
+    /** The position lies within a transaction that the replica has never got. */
+    @Test
+    void copiesAgainIfThePromotedReplicaLacksAnAppliedCommand() throws Exception {
+        RedisAddress master = startRedis(NO_DELAY, NO_PINGS);
+        RedisAddress replica = startReplica(master);
+        Import moving = new Import(as("", master)).following();
+        send(master, "SET kept 1", "WAIT 2 0");
+        send(replica, "REPLICAOF NO ONE", "INCR other");
+        stopAtNextPush(moving, master);
+
+        assertThat(new Import(as("", replica)).following().finish()).contains("lacks the last commands", "Copied");
+        assertThat(stored()).containsOnlyKeys("kept", "other");
     }
 
     @Test
@@ -110,7 +124,7 @@ class SourceFailoverTest extends FollowFixture {
 
         assertThat(new Import(as("", replica)).following().finish()).doesNotContain("Copied");
         assertThat(call(varve(), "GET n")).isEqualTo("4");
-        assertThat(call(varve(), "LLEN list")).isEqualTo("1");
+        assertThat(call(varve(), "LLEN {n}list")).isEqualTo("1");
     }
 
     /** The former master lives on, and keeps its connections until the sentinel makes it a replica. */
@@ -157,5 +171,7 @@ class SourceFailoverTest extends FollowFixture {
         assertThat(shell.err()).contains("needs a password");
         run(ExitCode.FAILED, "import", "redis+sentinel://:s3cret@127.0.0.1:" + master.port() + "/shop");
         assertThat(shell.err()).contains("is no sentinel");
+        run(ExitCode.FAILED, "import", "redis://127.0.0.1:" + open);
+        assertThat(shell.err()).contains("redis+sentinel://127.0.0.1:" + open + "/NAME");
     }
 }

@@ -110,7 +110,7 @@ final class Follower implements AutoCloseable {
                     outage.answered();
                     synchronize(replay, link, info);
                     unlock();
-                    stream(replay, link, master);
+                    stream(replay, link, master, sharedEnd(replay.position(), link, info));
                 }
             }
         } finally {
@@ -152,12 +152,19 @@ final class Follower implements AutoCloseable {
             }
             copying.lock();
             copy(replay, link, info);
-        } else if (position.isAhead() && !link.history().equals(position.history())) {
-            replay.beginCopy();
-            throw new IOException("it has a new master, which may lack the last commands that were applied");
         } else {
             replay.resume(link.history());
         }
+    }
+
+    /** Returns the offset up to which a master has the same commands as the one that the position stems from. */
+    private static long sharedEnd(@Nullable Position position, ReplicaLink link, RedisInfo master) {
+        if (position == null || position.history().equals(link.history())) {
+            return Long.MAX_VALUE;
+        }
+        boolean isHeir = leadsTo(link, master)
+                && position.history().equals(master.fields().get("master_replid2"));
+        return isHeir ? master.number("second_repl_offset") - 1 : 0;
     }
 
     private void copy(Replay replay, ReplicaLink link, RedisInfo info) throws IOException {
@@ -190,7 +197,7 @@ final class Follower implements AutoCloseable {
                         + Wording.elapsed(ticker.nanos() - started) + ".");
     }
 
-    private void stream(Replay replay, ReplicaLink link, RedisAddress master) throws IOException {
+    private void stream(Replay replay, ReplicaLink link, RedisAddress master, long sharedEnd) throws IOException {
         lag.reset(replay.offset());
         link.acknowledge(replay.offset());
         streaming = master;
@@ -198,6 +205,10 @@ final class Follower implements AutoCloseable {
         long flushedAt = ticker.nanos();
         long heardAt = flushedAt;
         while (true) {
+            if (replay.offset() >= sharedEnd && replay.awaitsStep()) {
+                replay.beginCopy();
+                throw new IOException("it has a new master, which lacks the last commands that were applied");
+            }
             if (end < 0 && isStopping.getAsBoolean()) {
                 end = end(link);
             }

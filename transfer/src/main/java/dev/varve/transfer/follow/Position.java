@@ -55,11 +55,6 @@ record Position(
         return !history.equals(COPYING) && !history.equals(FINISHING);
     }
 
-    /** Returns whether the target may have a part of what follows the offset. */
-    boolean isAhead() {
-        return steps > 0 || ticket() != null;
-    }
-
     @Nullable
     Ticket ticket() {
         return ticketKey.isEmpty() ? null : new Ticket(HexFormat.of().parseHex(ticketKey));

@@ -69,6 +69,7 @@ final class Replay implements AutoCloseable {
     private @Nullable Position stored;
 
     private boolean hasKeys;
+    private boolean hasWarnedOfTrims;
 
     // The place behind the last command that was accepted.
     private String history = Position.COPYING;
@@ -173,6 +174,11 @@ final class Replay implements AutoCloseable {
         return offset;
     }
 
+    /** Whether the target may have a step of a command that is not yet accepted. */
+    boolean awaitsStep() {
+        return skippedSteps > 0 || (batch.isEmpty() && stored().ticket() != null);
+    }
+
     boolean isInTransaction() {
         return isInTransaction;
     }
@@ -227,6 +233,12 @@ final class Replay implements AutoCloseable {
                 skippedSteps--;
                 continue;
             }
+            if (!hasWarnedOfTrims && step.mayTrimMore()) {
+                hasWarnedOfTrims = true;
+                move.display()
+                        .say(step.describe() + " has ACKED and an exact MAXLEN. Redis may stop above that length,"
+                                + " and Varve then trims more acknowledged entries. --verify shows such streams.");
+            }
             long bytes = step.sizeBytes();
             if (!batch.isEmpty()
                     && (batch.size() >= growth * BATCH_STEPS || batchBytes + bytes > (long) growth * BATCH_BYTES)) {
@@ -246,8 +258,7 @@ final class Replay implements AutoCloseable {
     /** @param steps those of the command behind the offset that are accepted, too */
     private void flush(int steps) {
         Position next = new Position(move.origin(), history, offset, database, datesFields, steps);
-        boolean awaitsStep = skippedSteps > 0 || (batch.isEmpty() && stored().ticket() != null);
-        if (!awaitsStep && !next.equals(stored)) {
+        if (!awaitsStep() && !next.equals(stored)) {
             apply(batch, next);
             batch.clear();
             batchBytes = 0;

@@ -21,6 +21,18 @@ record Step(List<byte[]> words, List<byte[]> keys, boolean datesFields) {
         return bytes;
     }
 
+    /** Whether this is a trim of acknowledged entries to a length, which Redis may end early where a block ends. */
+    boolean mayTrimMore() {
+        String name = Rewriter.upper(words.getFirst());
+        if (!name.equals("XADD") && !name.equals("XTRIM")) {
+            return false;
+        }
+        // An equals sign marks the length that an approximate trim has reached.
+        List<String> options =
+                words.stream().skip(2).limit(5).map(Rewriter::upper).toList();
+        return options.contains("ACKED") && options.contains("MAXLEN") && !options.contains("=");
+    }
+
     /** Names the command and its key, and no value. */
     String describe() {
         return new String(words.getFirst(), ISO_8859_1) + (keys.isEmpty() ? "" : " of " + Keys.show(keys.getFirst()));

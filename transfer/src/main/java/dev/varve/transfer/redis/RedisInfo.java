@@ -46,7 +46,9 @@ public record RedisInfo(RedisAddress address, Map<String, String> fields) {
                 }
             }
         }
-        return new RedisInfo(address, fields);
+        RedisInfo info = new RedisInfo(address, fields);
+        info.requireNoSentinel();
+        return info;
     }
 
     private boolean has(String name, String value) {
@@ -94,6 +96,14 @@ public record RedisInfo(RedisAddress address, Map<String, String> fields) {
         String id = fields.getOrDefault("run_id", "");
         return (!id.isEmpty() || fields.containsKey("redis_version"))
                 && id.equals(earlier.fields.getOrDefault("run_id", ""));
+    }
+
+    private void requireNoSentinel() {
+        if (has("redis_mode", "sentinel") || has("server_mode", "sentinel") || has("mode", "sentinel")) {
+            String scheme = address.tls() ? "rediss" : "redis";
+            throw new TransferException(address.place() + " is a sentinel, and has no keys. Use " + scheme
+                    + "+sentinel://" + address.place() + "/NAME, with a name that 'SENTINEL masters' lists.");
+        }
     }
 
     /** Throws a {@link TransferException} if the server is a replica that may lack keys of its master. */

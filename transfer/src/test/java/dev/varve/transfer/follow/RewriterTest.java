@@ -118,6 +118,18 @@ class RewriterTest {
                 .isEqualTo("hsetex h keepttl fields 1000; ".repeat(4) + "hsetex h keepttl fields 500");
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            xtrim s maxlen 5 acked | true
+            xadd s nomkstream acked maxlen 5 1-0 a 1 | true
+            xtrim s maxlen = 5 limit 9 acked | false
+            xtrim s minid 5 acked | false
+            rpush s acked maxlen | false
+            """)
+    void knowsTheTrimsThatRedisMayEndEarly(String command, boolean mayTrimMore) {
+        assertThat(steps(FIRST, 0, command).getFirst().mayTrimMore()).isEqualTo(mayTrimMore);
+    }
+
     @Test
     void theFieldsInADumpGetFarDeadlines() {
         // Redis 7.4's hash with an earliest deadline, one field without a deadline, and one 7 ms after that.
