@@ -55,7 +55,11 @@ class DevClusterTest {
             assertThat(run(directory, http + 2, "scrub")).isZero();
 
             long pid = pid(Files.readString(output), "n1");
-            ProcessHandle.of(pid).orElseThrow().destroyForcibly();
+            ProcessHandle first = ProcessHandle.of(pid).orElseThrow();
+            assertThat(first.info().commandLine().orElseThrow())
+                    .as("the nodes divide the cache")
+                    .contains("-Dvarve.servers-on-machine=3");
+            first.destroyForcibly();
             put(http + 2, "Turku");
             assertThat(get(http + 1)).isEqualTo("Turku");
             // Others are given some seconds to answer before they count as missing.

@@ -6,6 +6,7 @@ import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Failure;
 import dev.varve.cli.Usage;
+import dev.varve.cli.server.DefaultMemory;
 import dev.varve.cli.shards.ShardClient;
 import dev.varve.cli.shards.TrialShards;
 import dev.varve.client.ClientOptions;
@@ -190,6 +191,7 @@ public final class DevClusterCommand implements Callable<Integer> {
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(ManagementFactory.getRuntimeMXBean().getInputArguments());
+        command.add("-D" + DefaultMemory.SERVERS_PROPERTY + "=" + nodes);
         command.addAll(List.of("-cp", System.getProperty("java.class.path"), "dev.varve.cli.Main", "server"));
         command.addAll(List.of("--data", directory.toString()));
         command.addAll(List.of("--http", HOST + (httpPort + node - 1)));

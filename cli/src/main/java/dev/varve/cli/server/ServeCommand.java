@@ -236,8 +236,8 @@ public final class ServeCommand implements Callable<Integer> {
                 "Memory of the whole process: three eighths for the heap (which the launcher sets), a quarter for"
                         + " cached blocks and for writes that are not in tables yet, and an eighth for requests in"
                         + " progress.",
-                "Default: a quarter of the memory of the machine or container for the heap, up to 192 MiB for"
-                        + " cached blocks and writes, and an eighth of the heap for requests. A machine or"
+                "Default: a quarter of the memory of the machine or container for the heap, up to an eighth for"
+                        + " the cache, up to 112 MiB for writes, and an eighth of the heap for requests. A machine or"
                         + " container below 704 MiB gets a smaller cache and smaller write buffers, and one below"
                         + " 512 MiB up to half of its memory for the heap."
             })

@@ -8,20 +8,46 @@ import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 class DefaultMemoryTest {
 
     private static final long MIB = 1 << 20;
 
     @ParameterizedTest
-    @ValueSource(longs = {704 * MIB, 1L << 40, Long.MAX_VALUE})
-    void aLargeOrUnknownMachineGetsTheFullSizes(long machine) {
-        DefaultMemory memory = new DefaultMemory(machine);
+    @CsvSource({"704, 88", "1024, 128", "8192, 1024", "1048576, 131072", "1073741824, 1048576"})
+    void theCacheOfALargeMachineTakesAnEighth(long machine, long cache) {
+        DefaultMemory memory = new DefaultMemory(machine * MIB);
 
         assertThat(memory.store(StoreOptions.defaults()))
-                .isEqualTo(StoreOptions.defaults().withCacheBytes(80 * MIB));
+                .isEqualTo(StoreOptions.defaults().withCacheBytes(cache * MIB));
         assertThat(memory.heapBytes(StoreOptions.defaults())).isNull();
+    }
+
+    private static long cacheMebibytes(DefaultMemory memory) {
+        return memory.store(StoreOptions.defaults()).cacheBytes() / MIB;
+    }
+
+    @Test
+    void anUnknownMachineGetsTheFullSizes() {
+        assertThat(new DefaultMemory(Long.MAX_VALUE).store(StoreOptions.defaults()))
+                .isEqualTo(StoreOptions.defaults().withCacheBytes(80 * MIB));
+    }
+
+    @Test
+    void theServersOfOneMachineDivideTheEighth() {
+        assertThat(cacheMebibytes(new DefaultMemory(24_576 * MIB, Long.MAX_VALUE, 3)))
+                .isEqualTo(1024);
+        assertThat(cacheMebibytes(new DefaultMemory(2048 * MIB, Long.MAX_VALUE, 9)))
+                .isEqualTo(80);
+    }
+
+    @Test
+    void aLimitBoundsOnlyTheGrowthOfTheCache() {
+        assertThat(cacheMebibytes(new DefaultMemory(24_576 * MIB, 512 * MIB, 1)))
+                .isEqualTo(512);
+        assertThat(cacheMebibytes(new DefaultMemory(24_576 * MIB, 0, 1))).isEqualTo(80);
+        assertThat(DefaultMemory.ofThisMachine().cacheBytesMax() / 2)
+                .isLessThanOrEqualTo(Runtime.getRuntime().maxMemory());
     }
 
     /** LauncherTest expects the same heaps. */

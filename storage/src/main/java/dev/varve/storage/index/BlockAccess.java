@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +22,7 @@ final class BlockAccess {
     private static final int LARGEST_KEPT = 64 << 10;
 
     private final BlockCache cache;
-    private final @Nullable ByteBuffer[] views;
+    private @Nullable ByteBuffer[] views = new ByteBuffer[0];
     private final BlockSearch search = new BlockSearch();
     private ByteBuffer own = memory(BlockCache.FRAME_BYTES + BlockBuilder.TRAILER_BYTES);
     private final ByteBuffer spare = memory(BlockCache.FRAME_BYTES);
@@ -35,7 +36,6 @@ final class BlockAccess {
 
     BlockAccess(BlockCache cache) {
         this.cache = cache;
-        this.views = new ByteBuffer[cache.chunkCount()];
     }
 
     private static ByteBuffer memory(int bytes) {
@@ -44,6 +44,9 @@ final class BlockAccess {
 
     private ByteBuffer view(long frame) {
         int chunk = BlockCache.chunkOf(frame);
+        if (chunk >= views.length) {
+            views = Arrays.copyOf(views, Math.min(2 * chunk + 1, cache.chunkCount()));
+        }
         ByteBuffer view = views[chunk];
         if (view == null) {
             view = cache.memory(chunk).duplicate().order(ByteOrder.LITTLE_ENDIAN);

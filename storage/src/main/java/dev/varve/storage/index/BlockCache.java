@@ -7,6 +7,7 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
@@ -46,6 +47,10 @@ import org.slf4j.LoggerFactory;
  * <p>Memory is allocated in chunks of 1 MiB as blocks arrive. It is unmapped when the cache is no longer reachable, so
  * never under a reader. {@link #clear} only discards its pages, which then read as zero. Besides the frame, a block
  * takes about 80 bytes of heap.
+ *
+ * <p><b>Growth.</b> A large cache starts with the arrays of a small one. It takes further frames only as far as the
+ * open tables {@linkplain CacheDemand can fill them}, and then replaces its arrays by larger copies. A reader of an old
+ * array may miss a block, but it checks its ticket in the current one.
  *
  * <ol>
  * <li>Yang, Zhang, Qiu, Yue, Rashmi: "FIFO queues are all you need for cache eviction", SOSP 2023.
@@ -103,15 +108,20 @@ public final class BlockCache {
     private static final VarHandle INTS = MethodHandles.arrayElementVarHandle(int[].class);
 
     private final int capacity;
+
+    /** Number of frames that the cache may take whatever the demand. */
+    private final int firstFrames;
+
+    private final CacheDemand demand = new CacheDemand();
     private final @Nullable ByteBuffer[] chunks;
 
     /** First frame of each chain of blocks with the same hash, plus one; 0 if there is none. */
-    private final int[] heads;
+    private volatile int[] heads;
 
-    private final long[] frames;
+    private volatile long[] frames;
 
     /** Hits of each frame, for eviction. Readers update them without synchronization, so some hits may be lost. */
-    private final byte[] counts;
+    private volatile byte[] counts;
 
     private final ObjectPool<BlockAccess> access = new ObjectPool<>(() -> new BlockAccess(this));
     private final AtomicLong filterBytesLeft;
@@ -135,13 +145,13 @@ public final class BlockCache {
     private final FrameQueue main;
 
     /** Hashes of blocks that the small queue evicted, each with its ghost time in the low half. Guarded by this. */
-    private final long[] ghosts;
+    private long[] ghosts;
 
     /** Number of ghosts so far. Guarded by this. */
     private int ghostTime;
 
     /** The user of each lent frame. Written under the monitor, before anything points into the frame. */
-    private final @Nullable Borrower[] borrowers;
+    private volatile @Nullable Borrower[] borrowers;
 
     /** The frames that closed stores have left; null if there never were any. Guarded by this. */
     private @Nullable FrameQueue free;
@@ -173,18 +183,32 @@ public final class BlockCache {
      * @param filterBytes memory for the filters of tables, which are kept outside the cache
      */
     public BlockCache(long bytes, long filterBytes) {
+        this(bytes, bytes, filterBytes);
+    }
+
+    /** Creates a cache that takes more than {@code firstBytes} only if its tables can fill them. */
+    BlockCache(long bytes, long firstBytes, long filterBytes) {
         this.filterBytesLeft = new AtomicLong(filterBytes);
         this.capacity = (int) Math.min(bytes / FRAME_BYTES, Integer.MAX_VALUE / 16);
         this.available = capacity;
         this.chunks = new ByteBuffer[(capacity + CHUNK_FRAMES - 1) >>> CHUNK_SHIFT];
-        int table = Integer.highestOneBit(Math.max(1, capacity)) << 1;
-        this.heads = new int[table];
-        this.ghosts = new long[table];
-        this.frames = new long[FIELDS * capacity];
-        this.counts = new byte[capacity];
-        this.borrowers = new Borrower[capacity];
-        this.small = new FrameQueue(capacity);
-        this.main = new FrameQueue(capacity);
+        this.firstFrames = Math.clamp(firstBytes / FRAME_BYTES, Math.min(1, capacity), capacity);
+        this.heads = new int[powerOfTwoAbove(firstFrames)];
+        this.ghosts = new long[heads.length];
+        this.frames = new long[FIELDS * firstFrames];
+        this.counts = new byte[firstFrames];
+        this.borrowers = new Borrower[firstFrames];
+        this.small = new FrameQueue(firstFrames);
+        this.main = new FrameQueue(firstFrames);
+    }
+
+    private static int powerOfTwoAbove(int number) {
+        return Integer.highestOneBit(Math.max(1, number)) << 1;
+    }
+
+    /** What the open tables can fill. */
+    CacheDemand demand() {
+        return demand;
     }
 
     /** Returns the number under which the blocks of a table are cached. No number is given twice. */
@@ -212,7 +236,8 @@ public final class BlockCache {
      * @return a ticket for {@link #frameOf}, {@link #lengthOf} and {@link #holds}, or {@link #NONE}
      */
     long find(long file, long offset) {
-        int frame = (int) INTS.getAcquire(heads, slot(hash(file, offset))) - 1;
+        int frame = firstInChain(file, offset);
+        long[] frames = this.frames; // Read after the head, so that it has that frame.
         for (int i = 0; frame >= 0 && i < MAX_CHAIN; i++) {
             int at = FIELDS * frame;
             long state = (long) LONGS.getAcquire(frames, at + STATE);
@@ -227,8 +252,15 @@ public final class BlockCache {
         return NONE;
     }
 
+    /** Returns the first frame that may have a block, or -1. Needs no lock. */
+    private int firstInChain(long file, long offset) {
+        int[] heads = this.heads;
+        return (int) INTS.getAcquire(heads, (int) hash(file, offset) & (heads.length - 1)) - 1;
+    }
+
     /** Counts a hit of a frame, for eviction. */
     void hit(int frame) {
+        byte[] counts = this.counts;
         int count = counts[frame];
         if (count < MAX_HITS) {
             counts[frame] = (byte) (count + 1);
@@ -240,7 +272,9 @@ public final class BlockCache {
      * ghost.
      */
     void discount(long file, long offset) {
-        int frame = (int) INTS.getAcquire(heads, slot(hash(file, offset))) - 1;
+        int frame = firstInChain(file, offset);
+        long[] frames = this.frames;
+        byte[] counts = this.counts;
         for (int i = 0; frame >= 0 && i < MAX_CHAIN; i++) {
             int at = FIELDS * frame;
             if (frames[at + FILE] == file && frames[at + OFFSET] == offset) {
@@ -298,6 +332,7 @@ public final class BlockCache {
         return z ^ (z >>> 29);
     }
 
+    /** The caller holds the monitor. */
     private int slot(long hash) {
         return (int) hash & (heads.length - 1);
     }
@@ -373,11 +408,36 @@ public final class BlockCache {
         if (free != null && free.size() > 0) {
             return free.take();
         }
-        if (used < available && (chunks[used >>> CHUNK_SHIFT] != null || allocate(used >>> CHUNK_SHIFT))) {
+        boolean wanted = used < firstFrames || used < demand.bytes() / FRAME_BYTES;
+        if (wanted && used < available && (chunks[used >>> CHUNK_SHIFT] != null || allocate(used >>> CHUNK_SHIFT))) {
+            if (used == counts.length) {
+                grow();
+            }
             used++;
             return used - 1;
         }
         return available == 0 ? -1 : evict();
+    }
+
+    /** Doubles the arrays, whose frames are all in use. The ghosts are forgotten. */
+    private void grow() {
+        int size = Math.min(capacity, 2 * used);
+        long[] moreFrames = Arrays.copyOf(frames, FIELDS * size);
+        int[] moreHeads = new int[powerOfTwoAbove(size)];
+        for (int frame = 0; frame < used; frame++) {
+            int at = FIELDS * frame;
+            if (moreFrames[at + FILE] != LENT) {
+                int slot = (int) hash(moreFrames[at + FILE], moreFrames[at + OFFSET]) & (moreHeads.length - 1);
+                moreFrames[at + NEXT] = moreHeads[slot] - 1L;
+                moreHeads[slot] = frame + 1;
+            }
+        }
+        long[] moreGhosts = new long[moreHeads.length];
+        borrowers = Arrays.copyOf(borrowers, size);
+        counts = Arrays.copyOf(counts, size); // The last allocation: its length says that the growth is complete.
+        ghosts = moreGhosts;
+        frames = moreFrames;
+        heads = moreHeads;
     }
 
     private boolean allocate(int chunk) {
@@ -436,7 +496,7 @@ public final class BlockCache {
     /** Evicts a block and returns its frame. */
     private int evict() {
         while (true) {
-            if (small.size() > available / SMALL_DIVISOR || main.size() == 0) {
+            if (small.size() > used / SMALL_DIVISOR || main.size() == 0) {
                 int frame = small.take();
                 if (counts[frame] == UNUSED) {
                     return dropped(frame);
@@ -479,7 +539,7 @@ public final class BlockCache {
 
     private boolean takeGhost(long hash) {
         long ghost = ghosts[slot(hash)];
-        boolean known = ghost != 0 && ghost >>> 32 == hash >>> 32 && ghostTime - (int) ghost < available;
+        boolean known = ghost != 0 && ghost >>> 32 == hash >>> 32 && ghostTime - (int) ghost < used;
         if (known) {
             ghosts[slot(hash)] = 0;
         }
@@ -506,7 +566,7 @@ public final class BlockCache {
                 if (isLentTo(frame, borrower) || frames[FIELDS * frame + FILE] >>> FILE_BITS == (store & STORE_MASK)) {
                     invalidate(dropped(frame));
                     frames[FIELDS * frame + FILE] = LENT;
-                    free = free == null ? new FrameQueue(capacity) : free;
+                    free = free == null ? new FrameQueue(firstFrames) : free;
                     free.add(frame);
                 } else {
                     queue.add(frame);
@@ -534,15 +594,15 @@ public final class BlockCache {
         usedBytes = 0;
     }
 
-    /** A queue of frames in a ring buffer. */
+    /** A queue of frames in a ring buffer, which grows when it is full. */
     private static final class FrameQueue {
 
-        private final int[] ring;
+        private int[] ring;
         private int head;
         private int size;
 
         FrameQueue(int capacity) {
-            this.ring = new int[Integer.highestOneBit(Math.max(1, capacity)) << 1];
+            this.ring = new int[powerOfTwoAbove(capacity)];
         }
 
         int size() {
@@ -554,6 +614,11 @@ public final class BlockCache {
         }
 
         void add(int frame) {
+            if (size == ring.length) {
+                int[] larger = Arrays.copyOf(ring, 2 * size);
+                System.arraycopy(ring, 0, larger, size, head); // The frames that had wrapped around.
+                ring = larger;
+            }
             ring[(head + size) & (ring.length - 1)] = frame;
             size++;
         }

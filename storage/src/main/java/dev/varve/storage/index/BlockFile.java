@@ -19,8 +19,10 @@ import org.jspecify.annotations.Nullable;
  * @param sizeBytes its size
  * @param cache the cache for its blocks
  * @param number its {@linkplain BlockCache#newFile number} there
+ * @param share its part in the demand for that cache
  */
-record BlockFile(StoreFile file, FileName name, long sizeBytes, BlockCache cache, long number) implements Closeable {
+record BlockFile(StoreFile file, FileName name, long sizeBytes, BlockCache cache, long number, CacheDemand.Share share)
+        implements Closeable {
 
     /** Like {@link StoreFile#read}, but reports a read error as damage. */
     int read(ByteBuffer target, long offset) throws IOException {
@@ -57,6 +59,7 @@ record BlockFile(StoreFile file, FileName name, long sizeBytes, BlockCache cache
             return null;
         }
         ByteBuffer block = BlockBuilder.open(target.flip(), name, offset, spare);
+        share.loaded(length, block.remaining());
         cache.add(number, offset, block);
         return block;
     }
@@ -105,6 +108,7 @@ record BlockFile(StoreFile file, FileName name, long sizeBytes, BlockCache cache
 
     @Override
     public void close() throws IOException {
+        share.close();
         file.close();
         cache.forget(number);
     }

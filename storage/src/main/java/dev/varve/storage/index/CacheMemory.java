@@ -7,6 +7,9 @@ import java.util.List;
 /**
  * The memory that the stores of a node share for hot keys and blocks: one {@link BlockCache}, and one hash table for
  * the {@link KeyCache}s of all stores. Thread-safe.
+ *
+ * <p>Beyond 80 MiB, both grow only as far as the open tables {@linkplain CacheDemand can fill them}. So with little
+ * data, a large cache takes no more memory than a small one.
  */
 public final class CacheMemory {
 
@@ -17,6 +20,12 @@ public final class CacheMemory {
     private static final long SMALL_BYTES = 64 << 10;
 
     private static final int BUCKETS_MAX = 1 << 21;
+
+    /** The memory that a cache may take whatever the size of the data. */
+    private static final long FIRST_BYTES = 80 << 20;
+
+    /** The number of keys for which the hash table may grow whatever the size of the data. */
+    static final long FIRST_KEYS = KeyBuckets.keysFor(bucketsFor(FIRST_BYTES));
 
     private final BlockCache blocks;
     private final KeyBuckets buckets;
@@ -36,10 +45,31 @@ public final class CacheMemory {
      * @param filterBytes see {@link BlockCache#BlockCache(long, long)}
      */
     public CacheMemory(long bytes, long filterBytes) {
-        int count =
-                bytes < SMALL_BYTES ? 2 : (int) Math.min(BUCKETS_MAX, bytes / TABLE_DIVISOR / KeyBuckets.BUCKET_BYTES);
-        this.buckets = new KeyBuckets(count);
-        this.blocks = new BlockCache(Math.max(0, bytes - (long) count * KeyBuckets.BUCKET_BYTES), filterBytes);
+        this(bytes, FIRST_BYTES, filterBytes);
+    }
+
+    /** Creates a cache that starts like one of {@code firstBytes}. */
+    CacheMemory(long bytes, long firstBytes, long filterBytes) {
+        int count = bucketsFor(bytes);
+        int doublings = 0; // A table of whole layers has the same load in all buckets.
+        while (count >> doublings > bucketsFor(firstBytes)) {
+            doublings++;
+        }
+        this.buckets = new KeyBuckets(count >> doublings, doublings);
+        this.blocks = new BlockCache(frameBytes(bytes), frameBytes(firstBytes), filterBytes);
+    }
+
+    private static int bucketsFor(long bytes) {
+        return bytes < SMALL_BYTES ? 2 : (int) Math.min(BUCKETS_MAX, bytes / TABLE_DIVISOR / KeyBuckets.BUCKET_BYTES);
+    }
+
+    private static long frameBytes(long bytes) {
+        return Math.max(0, bytes - (long) bucketsFor(bytes) * KeyBuckets.BUCKET_BYTES);
+    }
+
+    /** Returns the bytes of the hash table's buckets that are in use. */
+    long tableBytes() {
+        return (long) buckets.count() * KeyBuckets.BUCKET_BYTES;
     }
 
     /** The cache of blocks. */

@@ -19,6 +19,11 @@ import java.nio.ByteOrder;
  * unused bucket, and no other number repeats. Keys with the same bucket only displace each other, so no choice of keys
  * makes a lookup longer.
  *
+ * <p><b>Growth.</b> The table starts with its first buckets, and adds one at a time by linear hashing (Litwin, 1980). A
+ * bucket's number has two parts: the upper half of the hash chooses among the first buckets, and some bits of the tag
+ * choose the layer. So a split moves slots by their tags, and reads no record. Memory is reserved for all buckets, but
+ * the system allocates only the pages that are used.
+ *
  * <p>Thread safety: one thread at a time changes buckets. Any thread reads them and calls {@link #renew}.
  */
 final class KeyBuckets {
@@ -32,6 +37,16 @@ final class KeyBuckets {
     private static final long ONE_CREDIT = 1L << PLACE_BITS;
     private static final long FULL_CREDIT = 3 * ONE_CREDIT;
     private static final int TAG_SHIFT = PLACE_BITS + 2;
+
+    /** The lowest bit of a tag is always set. The bits above it choose the layer. */
+    private static final int LAYER_SHIFT = 1;
+
+    /** The table grows while it has more keys than this for each bucket. Then one key in 1,000 finds no slot. */
+    private static final double LOAD_MAX = 1.5;
+
+    /** More than one, so that a table that could not grow for a while catches up. */
+    private static final int SPLITS_AT_ONCE = 4;
+
     private static final VarHandle LONG = MethodHandles.byteBufferViewVarHandle(long[].class, ByteOrder.nativeOrder());
 
     private final MemorySegment memory;
@@ -39,19 +54,77 @@ final class KeyBuckets {
     /** The same memory. Access through a segment takes the JVM much longer to compile, and is slow until then. */
     private final ByteBuffer buffer;
 
-    private final long count;
+    /** Number of buckets in a layer, and in the table at its start. */
+    private final int layerBuckets;
+
+    private final int countMax;
+
+    /** The number of buckets in use in the low half, and the mask of their layers in the high half. */
+    private volatile long shape;
+
+    /** Number of slots that are not free. */
+    private long keys;
 
     /** The highest sequence number that {@link #clear} has discarded. */
     private long discardedSequence;
 
-    KeyBuckets(int count) {
-        this.count = count;
-        this.memory = LazyMemory.allocatePages((long) count * BUCKET_BYTES);
+    /** Creates a table that can double so many times. */
+    KeyBuckets(int firstCount, int doublings) {
+        this.layerBuckets = firstCount;
+        this.countMax = firstCount << doublings;
+        this.shape = firstCount;
+        this.memory = LazyMemory.allocatePages((long) countMax * BUCKET_BYTES);
         this.buffer = memory.asByteBuffer().order(ByteOrder.nativeOrder());
     }
 
+    /** Returns the bucket of a hash. Without the lock, the result may be one from which a split has moved the key. */
     long bucket(long hash) {
-        return (((hash >>> 32) * count) >>> 32) * BUCKET_BYTES;
+        long now = shape;
+        long mask = now >>> 32;
+        long home = ((hash >>> 32) * layerBuckets) >>> 32;
+        long layer = (hash >>> LAYER_SHIFT) & mask;
+        long split = home + layer * layerBuckets;
+        long unsplit = home + (layer & (mask >>> 1)) * layerBuckets;
+        return (split < (int) now ? split : unsplit) * BUCKET_BYTES;
+    }
+
+    /** Number of buckets in use. */
+    int count() {
+        return (int) shape;
+    }
+
+    /** Adds some buckets if the table is too full, and has too few for so many keys. */
+    void grow(long keysWanted) {
+        double wanted = Math.min(countMax, Math.min(keys, keysWanted) / LOAD_MAX);
+        for (int i = 0; i < SPLITS_AT_ONCE && count() < wanted; i++) {
+            split();
+        }
+    }
+
+    /** Returns the number of keys for which the table grows to so many buckets. */
+    static long keysFor(int buckets) {
+        return (long) (buckets * LOAD_MAX);
+    }
+
+    /** Adds a bucket, and moves its keys there. Their slots are freed only after the new shape is visible. */
+    private void split() {
+        int added = count();
+        long layerBit = Integer.highestOneBit(added / layerBuckets);
+        long to = (long) added * BUCKET_BYTES;
+        long from = to - layerBit * layerBuckets * BUCKET_BYTES;
+        long tagBit = layerBit << (TAG_SHIFT + LAYER_SHIFT);
+        beginChange(from);
+        beginChange(to);
+        shape = (2 * layerBit - 1) << 32 | (added + 1L);
+        for (int at = Long.BYTES; at < BUCKET_BYTES; at += Long.BYTES) {
+            long contents = get(from + at);
+            if ((contents & tagBit) != 0) {
+                put(to + at, contents);
+                put(from + at, 0L);
+            }
+        }
+        endChange(to);
+        endChange(from);
     }
 
     private static long tag(long hash) {
@@ -121,17 +194,19 @@ final class KeyBuckets {
     }
 
     void set(long slot, long hash, long place) {
+        keys += get(slot) == 0 ? 1 : 0;
         put(slot, tag(hash) | FULL_CREDIT | place);
     }
 
     void free(long slot) {
+        keys -= get(slot) == 0 ? 0 : 1;
         put(slot, 0L);
     }
 
-    /** Frees all slots, and returns the memory to the system. */
+    /** Frees all slots, shrinks the table to its first buckets, and returns the memory to the system. */
     void clear() {
         long highest = discardedSequence;
-        for (long bucket = 0; bucket < count * BUCKET_BYTES; bucket += BUCKET_BYTES) {
+        for (long bucket = 0; bucket < (long) count() * BUCKET_BYTES; bucket += BUCKET_BYTES) {
             if (get(bucket) != 0) {
                 beginChange(bucket);
                 for (long slot = bucket + Long.BYTES; slot < bucket + BUCKET_BYTES; slot += Long.BYTES) {
@@ -142,6 +217,7 @@ final class KeyBuckets {
             }
         }
         discardedSequence = highest;
+        shape = layerBuckets;
         LazyMemory.discard(memory);
     }
 

@@ -285,6 +285,7 @@ public final class KeyCache {
                 buckets.set(slot, hash, place);
             }
             buckets.endChange(bucket);
+            buckets.grow(Math.max(CacheMemory.FIRST_KEYS, blocks.demand().entries()));
         }
     }
 
@@ -374,7 +375,9 @@ public final class KeyCache {
     boolean mayHold(long keyHash) {
         long hash = keyHash ^ salt;
         long bucket = buckets.bucket(hash);
-        return (buckets.sequence(bucket) & 1) != 0 || buckets.find(bucket, hash) != KeyBuckets.NONE;
+        return (buckets.sequence(bucket) & 1) != 0
+                || buckets.find(bucket, hash) != KeyBuckets.NONE
+                || buckets.bucket(hash) != bucket; // A split may have moved the key meanwhile.
     }
 
     /**

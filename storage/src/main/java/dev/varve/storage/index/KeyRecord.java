@@ -40,7 +40,9 @@ final class KeyRecord {
     private static final int REVISION = 8;
     private static final int DEADLINE = 16;
     private static final int NOTED = 24;
-    private static final int KEY = 32;
+
+    /** The offset of the key, and so the size of the fixed fields. */
+    static final int KEY = 32;
 
     private static final int KIND_MASK = 3;
     private static final int PAYLOAD = 8;

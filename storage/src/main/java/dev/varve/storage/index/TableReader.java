@@ -146,7 +146,8 @@ public final class TableReader implements Closeable {
         }
         try {
             long size = file.size();
-            BlockFile blocks = new BlockFile(file, name, size, cache, cacheNumber);
+            BlockFile blocks = new BlockFile(
+                    file, name, size, cache, cacheNumber, cache.demand().open(info));
             ByteBuffer header = ByteBuffer.allocate(FileHeader.BYTES);
             blocks.read(header, 0);
             FileHeader.check(header.flip(), name, storeId);

@@ -92,7 +92,7 @@ class KeyCacheTest {
 
     @Test
     void aReadThatStartedBeforeClearingNeverHolds() {
-        KeyBuckets buckets = new KeyBuckets(2);
+        KeyBuckets buckets = new KeyBuckets(2, 0);
         long unused = buckets.sequence(0);
         buckets.beginChange(0);
         buckets.endChange(0);
@@ -156,7 +156,7 @@ class KeyCacheTest {
     @Test
     void storesWhoseHashesCollideAreToldApart() {
         BlockCache blocks = new BlockCache(1 << 20);
-        KeyBuckets buckets = new KeyBuckets(2);
+        KeyBuckets buckets = new KeyBuckets(2, 0);
         KeyCache one = new KeyCache(blocks, buckets, 0);
         KeyCache other = new KeyCache(blocks, buckets, 0); // It has the same salt.
         IndexEntry first = new IndexEntry(EntryKind.INLINE, 1, 0, VALUE_BYTES, 0, value(1));
