@@ -261,7 +261,7 @@ final class WriteView extends LimitedView {
         }
         byte[] value = lengthMax < 0 ? null : prior.value(found, lengthMax, true);
         if (value != null) {
-            prior.command.quotas.noteRead(key);
+            prior.command.quotas.noteRead(key, state.revision());
         }
         return value == null
                 ? StoredValue.withoutBytes(found.length, found.deadlineMicros)
@@ -504,7 +504,7 @@ final class WriteView extends LimitedView {
         if (collection == null) {
             PriorState.Key found = prior.key(key, Need.HEAD);
             prior.count(found, true);
-            prior.command.quotas.noteRead(key);
+            prior.command.quotas.noteRead(key, state.revision());
             collection = new Opened(found);
             opened().put(collection.name, collection);
             collection.countObjects();

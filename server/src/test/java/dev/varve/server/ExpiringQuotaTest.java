@@ -60,6 +60,8 @@ class ExpiringQuotaTest {
         client.fillExpiring(List.of("c/persisted"));
         client.call("PERSIST", "c/persisted");
         client.fill(keys("c/order", 0, 1500));
+        String amidPages = "c/page100150/owner";
+        client.call("SET", amidPages, "1");
         client.set("c/", 4 * MIB, "evict-expiring");
         stop();
         start();
@@ -67,7 +69,8 @@ class ExpiringQuotaTest {
         client.fillExpiring(keys("c/page", 0, 2000));
         QuotaList.Item before = client.await("c/", quota -> quota.usedBytes() == client.du("c/"));
         assertThat(before.whenFull()).isEqualTo("evict-expiring");
-        assertThat(before.evictableBytes()).isEqualTo(client.du("c/page") + client.du("c/recent"));
+        assertThat(before.evictableBytes())
+                .isEqualTo(client.du("c/page") - client.du(amidPages) + client.du("c/recent"));
         client.read(keys("c/page", 0, 100));
         assertThat(client.fillExpiring(keys("c/page", 2000, 2900))).containsOnly("+OK");
 
@@ -79,7 +82,8 @@ class ExpiringQuotaTest {
             client.fillExpiring(keys("c/page", next, next + 1000));
         }
         assertThat(client.present("c/order", keys("c/order", 0, 1500))).isEqualTo(1500);
-        assertThat(client.call("EXISTS", "c/queue", "c/fields", "c/persisted")).isEqualTo(":3");
+        assertThat(client.call("EXISTS", "c/queue", "c/fields", "c/persisted", amidPages))
+                .isEqualTo(":4");
     }
 
     @Test

@@ -6,11 +6,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.protocol.QuotaList;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.log.ClusterClock;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
@@ -64,7 +66,8 @@ class QuotaClusterTest {
         String leader = cluster.leader(0);
         String follower = other(leader);
         on(follower, client -> {
-            client.call("RPUSH", "queue", "a", "b");
+            // Unlike a plain RPUSH, the script can be repeated after an unknown outcome.
+            client.call("EVAL", "redis.call('del', KEYS[1]) redis.call('rpush', KEYS[1], 'a', 'b')", "1", "queue");
             client.set("c/", 2 * MIB, "evict");
             client.set("t/", MIB, "refuse");
             assertThat(client.fill(keys("t/", 0, 2000)).getLast()).startsWith("-OOM");
@@ -169,6 +172,40 @@ class QuotaClusterTest {
         }
     }
 
+    /** The time of a follower lags by the delay of the root's last entry, and the next entry may take ten seconds. */
+    @Test
+    void readsProtectTheirKeysOnANodeWhoseTimeLags() throws IOException {
+        maxLevel.set(Integer.MAX_VALUE);
+        cluster.startSharded();
+        String reader = cluster.nodesOf(cluster.shardOf("c/")).stream()
+                .filter(node -> !node.equals(cluster.leader(0)))
+                .findFirst()
+                .orElseThrow();
+        List<String> hot = fresh(100);
+        on(reader, client -> {
+            client.set("c/", 2 * MIB, "evict");
+            Stream.of(hot, fresh(1700)).forEach(client::fill);
+            client.await("c/", _ -> true);
+            ClusterClock leading = rootClock(cluster.leader(0));
+            for (String key : hot) {
+                rootClock(reader).logged(leading.micros() - TimeUnit.MINUTES.toMicros(1));
+                client.call("GET", key);
+            }
+            rootClock(reader).logged(leading.micros());
+            client.fill(fresh(600));
+            client.awaitEviction("c/");
+            assertThat(client.present("c/", hot)).isEqualTo(100);
+        });
+    }
+
+    private ClusterClock rootClock(String node) {
+        return Objects.requireNonNull(cluster.host(node).replica(0))
+                .store()
+                .state()
+                .log()
+                .clock();
+    }
+
     private void upgrade() throws IOException {
         maxLevel.set(Integer.MAX_VALUE);
         for (String node : cluster.nodes()) {
@@ -235,7 +272,8 @@ class QuotaClusterTest {
         on("d", client -> {
             assertThat(client.fill(keys("c/zz", 0, 5000))).containsOnly("+OK");
             assertThat(client.awaitEviction("c/")).isGreaterThan(14L * MIB / 10);
-            assertThat(client.du("c/a")).isLessThan(MIB / 10);
+            // A shard may keep its oldest keys if the others have already made room: 5 % of the limit, and a key.
+            assertThat(client.du("c/a")).isLessThan(MIB / 8);
             assertThat(client.present("c/zz", keys("c/zz", 4000, 5000))).isEqualTo(1000);
         });
     }

@@ -44,7 +44,7 @@ final class ItemsRead {
         reading.mark();
         try (Snapshot snapshot = reading.snapshot()) {
             reading.caller.current().require(Permission.READ, key);
-            reading.quotas.noteRead(key);
+            reading.noteRead(key);
             StoredKeys keys = StoredKeys.of(snapshot);
             Stored stored = keys.key(key, -1, false);
             if (!reading.holds(key, stored == null)) {

@@ -235,7 +235,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         Stored found = checked(key, keys.key(key, lengthMax, resident));
         count(key, found != null);
         if (found != null) {
-            reading.quotas.noteRead(key);
+            reading.noteRead(key);
         }
         if (found != null && found.isHead()) {
             headKey = key;

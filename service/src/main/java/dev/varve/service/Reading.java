@@ -113,6 +113,13 @@ final class Reading implements ReadRequest {
         this.shard = group == null || group.shard() == Descriptor.ROOT ? null : group;
     }
 
+    /** Notes the read of a key, so that a quota evicts it later. */
+    void noteRead(byte[] key) {
+        if (!quotas.isEmpty()) {
+            quotas.noteRead(key, store.revision());
+        }
+    }
+
     /** Goes on once the state of the store is as new as the terms demand. */
     void whenCurrent(Runnable then) {
         RevisionToken least = terms.least();

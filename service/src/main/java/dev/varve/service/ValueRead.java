@@ -47,7 +47,7 @@ final class ValueRead {
     /** Answers at once if the value is in memory, or gets what is missing and reads again. */
     void begin() {
         requireRight();
-        reading.quotas.noteRead(key);
+        reading.noteRead(key);
         reading.mark();
         Stored indexed = known > 0 || lengthOnly ? indexed(true) : null;
         if (indexed != null && suffices(indexed)) {

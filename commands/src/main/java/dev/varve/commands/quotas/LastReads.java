@@ -51,8 +51,12 @@ public final class LastReads {
         return hash ^ (hash >>> 32);
     }
 
-    /** Notes that a key is read now. */
-    public void note(byte[] key) {
+    /**
+     * Notes that a key is read now.
+     *
+     * @param revision that of the store which is read. The time of a follower can lag behind it
+     */
+    public void note(byte[] key, long revision) {
         long hash = hash(key);
         int first = firstSlot(hash);
         int chosen = first;
@@ -65,7 +69,7 @@ public final class LastReads {
                 chosen = i;
             }
         }
-        slots.setOpaque(chosen, clock.getAsLong() << TAG_BITS | (hash & TAG_MASK));
+        slots.setOpaque(chosen, Math.max(clock.getAsLong(), revision) << TAG_BITS | (hash & TAG_MASK));
     }
 
     /** Returns when the key with a hash was last read; 0 if that is unknown. */

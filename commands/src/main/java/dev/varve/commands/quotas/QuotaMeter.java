@@ -100,10 +100,10 @@ public final class QuotaMeter {
 
     // ---- For requests ----
 
-    void noteRead(byte[] key) {
+    void noteRead(byte[] key, long revision) {
         LastReads table = reads;
         if (table != null) {
-            table.note(key);
+            table.note(key, revision);
         }
     }
 

@@ -41,11 +41,11 @@ public final class QuotaMeters {
         return meters.subList(from, Math.max(from, to));
     }
 
-    /** Notes that a client reads a key, so that it is evicted later. */
-    public void noteRead(byte[] key) {
+    /** Notes that a client reads a key at a revision of its store, so that it is evicted later. */
+    public void noteRead(byte[] key, long revision) {
         QuotaMeter meter = isEmpty() ? null : of(key);
         if (meter != null) {
-            meter.noteRead(key);
+            meter.noteRead(key, revision);
         }
     }
 

@@ -82,7 +82,7 @@ final class QuotasTest {
     void theTableOfReadsForgetsTheOldestOnes() {
         AtomicLong clock = new AtomicLong(1L << 51); // Microseconds in the year 2041.
         LastReads reads = new LastReads(LastReads.fitting(100_000), clock::incrementAndGet);
-        IntStream.range(0, 100_000).forEach(i -> reads.note(bytes("key:" + i)));
+        IntStream.range(0, 100_000).forEach(i -> reads.note(bytes("key:" + i), 0));
 
         assertThat(reads.sizeBytes()).isEqualTo(65_536);
         assertThat(IntStream.range(98_000, 100_000)

@@ -4,7 +4,7 @@
  * The leader of that store counts the part, and evicts from it.
  *
  * <p>The <em>last use</em> of a key is its revision, or the time of its last read if that is later. That time is the
- * store's revision, and on shards cluster time, which their revisions follow.
+ * store's revision, and on shards cluster time if that is later, since their revisions follow it.
  */
 @NullMarked
 package dev.varve.service.quotas;
