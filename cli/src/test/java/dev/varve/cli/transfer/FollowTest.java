@@ -363,7 +363,7 @@ class FollowTest extends FollowFixture {
         // What cannot be completed deletes nothing.
         loadLibrary(redis, LIBRARY);
         assertThat(new Import(source, "--prefix", "app:", "--mirror", "--yes").ends(ExitCode.FAILED))
-                .contains("cannot load a library", "admin")
+                .contains("'shop' cannot be loaded", "admin")
                 .doesNotContain("is not finished");
         succeed("get app:stale");
         call(redis, "FUNCTION FLUSH");

@@ -76,4 +76,27 @@ class LibraryImportTest extends FollowFixture {
             assertThat(call(varve(), "FCALL audit 0")).isEqualTo("1");
         }
     }
+
+    @Test
+    void aMoveNamesEachAndStopsBeforeItsFirstKey() throws Exception {
+        assertThat(new Import(address).ends(FAILED))
+                .contains("Not imported: 2 libraries", "'audit'", "'zone'", "FUNCTION DELETE", "--leave-out functions");
+        assertThat(call(varve(), "FCALL seven 0")).isEqualTo("7");
+        assertThat(stored()).isEmpty();
+
+        followAdvice();
+        new Import(address).following().finish();
+        assertThat(call(varve(), "FCALL audit 0")).isEqualTo("1");
+    }
+
+    @Test
+    void aMoveMayLeaveThemOut() throws Exception {
+        Import moving = new Import(address, "--leave-out", "functions").following();
+        loadLibrary(redis, library("later", "later".repeat(40)));
+        send(redis, "FUNCTION DELETE zone");
+        catchUp(redis, "");
+        assertThat(moving.finish()).contains("'audit'", "'zone'", "'later'");
+        assertThat(call(varve(), "GET city")).isEqualTo("Turku");
+        assertThat(call(varve(), "FCALL seven 0")).isEqualTo("7");
+    }
 }

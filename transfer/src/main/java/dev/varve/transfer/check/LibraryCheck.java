@@ -1,12 +1,10 @@
 package dev.varve.transfer.check;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-
-import dev.varve.client.Keys;
 import dev.varve.protocol.Finding;
 import dev.varve.redis.script.LibraryTrial;
 import dev.varve.redis.script.Scripts;
 import dev.varve.storage.io.Environment;
+import dev.varve.transfer.redis.RedisFunctions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -43,7 +41,7 @@ final class LibraryCheck {
                         "functions",
                         Finding.Severity.ERROR,
                         null,
-                        "Varve cannot load the library " + Keys.show(name.getBytes(ISO_8859_1)) + ": "
+                        "Varve cannot load the library " + RedisFunctions.show(name) + ": "
                                 + refusal.replaceFirst("\\.?$", "."),
                         "Correct its Lua code in Redis, or delete it there with FUNCTION DELETE."));
             }

@@ -13,6 +13,7 @@ import dev.varve.transfer.importer.Item;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.redis.KeyMapping;
 import dev.varve.transfer.redis.Omissions;
+import dev.varve.transfer.redis.RedisFunctions;
 import dev.varve.transfer.text.CountedInput;
 import java.io.IOException;
 import java.io.InputStream;
@@ -250,7 +251,7 @@ public final class RdbSource implements Source {
     /** Each shard of a cluster has its own copy of a library. */
     private void noteLibraries() {
         for (byte[] code : snapshot.libraries()) {
-            libraries.put(Snapshot.libraryName(code), code);
+            libraries.put(RedisFunctions.nameOf(code), code);
         }
     }
 

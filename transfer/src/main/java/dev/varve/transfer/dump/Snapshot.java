@@ -3,9 +3,7 @@ package dev.varve.transfer.dump;
 import dev.varve.redis.rdb.RdbFile;
 import dev.varve.redis.rdb.ValueReader;
 import dev.varve.transfer.TransferException;
-import dev.varve.transfer.Wording;
 import dev.varve.transfer.text.CountedInput;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -13,8 +11,6 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiPredicate;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,7 +25,6 @@ final class Snapshot implements AutoCloseable {
     private static final int OBJECT_BYTES = 48;
 
     private static final int BATCHES_AHEAD = 2;
-    private static final Pattern LIBRARY_NAME = Pattern.compile("(?i)\\sname=['\"]?(\\w+)");
 
     /** A key, or a part of one. */
     sealed interface Content {}
@@ -95,13 +90,6 @@ final class Snapshot implements AutoCloseable {
     /** The code of the libraries of functions that are read so far. */
     List<byte[]> libraries() {
         return decoder.libraries;
-    }
-
-    /** Returns the name in the first line of a library. Code without a name gets a digest. */
-    static String libraryName(byte[] code) {
-        String text = new String(code, StandardCharsets.ISO_8859_1);
-        Matcher name = LIBRARY_NAME.matcher(text);
-        return name.find() ? name.group(1) : "#" + Wording.digest(text);
     }
 
     /** The database that the commands behind the snapshot use first. Known behind the last piece. */

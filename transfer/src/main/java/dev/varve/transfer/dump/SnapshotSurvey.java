@@ -6,6 +6,7 @@ import dev.varve.redis.rdb.ValueReader;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.compare.SharedKeys;
 import dev.varve.transfer.files.StoredFile;
+import dev.varve.transfer.redis.RedisFunctions;
 import dev.varve.transfer.text.CountedInput;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -101,7 +102,7 @@ final class SnapshotSurvey implements RdbFile.Visitor {
 
     @Override
     public void library(byte[] code) {
-        String name = Snapshot.libraryName(code);
+        String name = RedisFunctions.nameOf(code);
         byte[] earlier = libraries.putIfAbsent(name, code);
         if (earlier != null && !Arrays.equals(earlier, code)) {
             throw new TransferException("The snapshots have different code for the library " + name + ", and Varve"

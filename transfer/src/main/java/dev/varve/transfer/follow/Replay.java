@@ -10,7 +10,6 @@ import dev.varve.transfer.redis.RedisConnection.Refusal;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -63,6 +62,7 @@ final class Replay implements AutoCloseable {
     private final Slots slots;
     private final byte[] stateKey;
     private final Port port;
+    private final LibraryCopy libraries;
     private final Rewriter rewriter;
 
     /** What the target has; null before the first copy. */
@@ -90,6 +90,7 @@ final class Replay implements AutoCloseable {
         this.slots = slots;
         this.stateKey = Move.bytes(move.stateKey(slots));
         this.port = move.target().port();
+        this.libraries = new LibraryCopy(move, port);
         this.rewriter = new Rewriter(scope, Environment.system().wallClock());
         this.stored = move.resumed(slots);
         this.hasKeys = !move.wasEmpty();
@@ -122,24 +123,16 @@ final class Replay implements AutoCloseable {
     long copy(RdbSource snapshot) throws IOException {
         // An unknown format or a missing right shows before any key is deleted. Redis writes its libraries first.
         snapshot.readBeginning();
-        int libraries = loadLibraries(snapshot);
+        Map<String, byte[]> first = snapshot.libraries();
+        libraries.load(first);
         beginCopy();
         long keys = move.copy(snapshot);
-        if (snapshot.libraries().size() > libraries) {
-            loadLibraries(snapshot);
-        }
+        Map<String, byte[]> later = snapshot.libraries();
+        later.keySet().removeAll(first.keySet());
+        libraries.load(later);
         database = snapshot.selectedDatabase();
         datesFields = snapshot.datesFields();
         return keys;
-    }
-
-    /** Loads the libraries that are known so far, and returns their number. */
-    private int loadLibraries(RdbSource snapshot) {
-        Collection<byte[]> libraries = snapshot.libraries().values();
-        for (byte[] code : libraries) {
-            var _ = port.call("load a library of functions", Rewriter.of("FUNCTION", "LOAD", "REPLACE", code));
-        }
-        return libraries.size();
     }
 
     /** Stores the position of the snapshot. */
@@ -365,36 +358,12 @@ final class Replay implements AutoCloseable {
                             "Varve does not have the command SWAPDB. Stop the program that sends it.");
                 }
             }
-            default -> changeLibraries(command);
+            default -> libraries.apply(command);
         }
     }
 
     private void delete(List<Integer> databases) {
         move.delete(databases, slots, stored());
-    }
-
-    /** Libraries belong to the whole target, so only a move of everything may flush them. */
-    private void changeLibraries(byte[][] command) {
-        String subcommand = command.length > 1 ? Rewriter.upper(command[1]) : "";
-        byte[] last = command[command.length - 1];
-        boolean flushes = subcommand.equals("FLUSH")
-                || (command.length == 4 && Rewriter.upper(last).equals("FLUSH"));
-        if (flushes && scope.isEverything()) {
-            var _ = port.call("flush its functions", Rewriter.of("FUNCTION", "FLUSH"));
-        } else if (flushes) {
-            move.display().say("Redis has flushed its functions. Varve keeps them, since others may use them.");
-        }
-        List<byte[]> repeatable = switch (subcommand) {
-            case "LOAD" -> Rewriter.of("FUNCTION", "LOAD", "REPLACE", last);
-            case "RESTORE" -> Rewriter.of("FUNCTION", "RESTORE", command[Math.min(2, command.length - 1)], "REPLACE");
-            case "FLUSH" -> null;
-            default -> List.of(command);
-        };
-        if (repeatable != null
-                && port.ask(repeatable) instanceof Refusal refusal
-                && !refusal.message().equals("ERR Library not found")) {
-            throw Port.refused("apply FUNCTION " + subcommand, refusal.message());
-        }
     }
 
     @Override

@@ -14,6 +14,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Reads and loads libraries of functions, on Redis or on the Redis port of Varve. */
@@ -23,6 +25,7 @@ public final class RedisFunctions {
     private static final int ATTEMPTS = 10;
 
     private static final int NAMED_MAX = 5;
+    private static final Pattern NAME = Pattern.compile("(?i)\\sname=['\"]?(\\w+)");
 
     /** Takes {@code FUNCTION LOAD REPLACE}. */
     public interface Server {
@@ -74,6 +77,18 @@ public final class RedisFunctions {
         return libraries;
     }
 
+    /** Returns the name in the first line of a library. Code without a name gets a digest. */
+    public static String nameOf(byte[] code) {
+        String text = new String(code, ISO_8859_1);
+        Matcher name = NAME.matcher(text);
+        return name.find() ? name.group(1) : "#" + Wording.digest(text);
+    }
+
+    /** Returns the name of a library as messages show it. */
+    public static String show(String name) {
+        return Keys.show(name.getBytes(ISO_8859_1));
+    }
+
     /** Loads libraries, also those behind one that is refused. Each replaces the library with its name. */
     public static Refused load(RedisConnection redis, Map<String, byte[]> libraries) throws IOException {
         return load(libraries, code -> load(redis, code));
@@ -89,8 +104,8 @@ public final class RedisFunctions {
                 hasWrongCode |=
                         refusal.message().matches("(?s)ERR (Error compiling|Error registering|Engine|the name) .*");
                 if (++refused <= NAMED_MAX) {
-                    sentences.add("The library " + Keys.show(library.getKey().getBytes(ISO_8859_1))
-                            + " cannot be loaded: " + refusal.message().replaceFirst("\\.?$", "."));
+                    sentences.add("The library " + show(library.getKey()) + " cannot be loaded: "
+                            + refusal.message().replaceFirst("\\.?$", "."));
                 }
             }
         }
