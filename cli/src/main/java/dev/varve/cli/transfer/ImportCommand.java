@@ -141,7 +141,8 @@ public final class ImportCommand implements Callable<Integer> {
     }
 
     private int check(Source items) throws IOException {
-        List<Finding> findings = new ArrayList<>(source.checkServer(console, connection));
+        boolean leavesOutDatabases = leaveOut.allowed().contains(Loss.Kind.DATABASES);
+        List<Finding> findings = new ArrayList<>(source.checkServer(console, connection, leavesOutDatabases));
         try (Progress progress = progress(console, "check", items)) {
             findings.addAll(DataCheck.run(items, progress));
         }

@@ -305,12 +305,14 @@ final class SourceOptions {
     }
 
     /** Returns what {@code --check} finds in the settings and figures of the source, if that is a running Redis. */
-    List<Finding> checkServer(Console console, ConnectionOptions connection) throws IOException {
+    List<Finding> checkServer(Console console, ConnectionOptions connection, boolean leavesOutDatabases)
+            throws IOException {
         if (!isRedis()) {
             return List.of();
         }
         RedisAddress address = address(console);
-        return ServerCheck.run(address, redis.connector(address, connection), redis.allDatabases(address));
+        return ServerCheck.run(
+                address, redis.connector(address, connection), redis.allDatabases(address), leavesOutDatabases);
     }
 
     private SourceFormat ofContent(Path path) throws IOException {

@@ -143,6 +143,7 @@ class FollowCheckTest extends AdviceFixture {
         RedisAddress redis = startRedis(NO_DELAY);
         send(redis, "MSET a 1 b 2", "MOVE a 3");
         assertThat(check(as("", redis) + "/3")).contains("warning between-databases", "note other-database");
+        assertThat(check(as("", redis))).contains("warning other-database");
         works("import " + as("", redis) + " --all-databases --check");
         Import moving = new Import(as("", redis), "--all-databases").following();
         send(redis, "MOVE b 3");

@@ -54,8 +54,10 @@ public final class ServerCheck {
      * Only reads.
      *
      * @param allDatabases whether the import reads every database
+     * @param leavesOutDatabases whether the user allows it to leave out the others
      */
-    public static List<Finding> run(RedisAddress address, RedisSource.Connector connector, boolean allDatabases)
+    public static List<Finding> run(
+            RedisAddress address, RedisSource.Connector connector, boolean allDatabases, boolean leavesOutDatabases)
             throws IOException {
         ServerCheck check = new ServerCheck();
         for (RedisAddress node : check.servers(address, connector)) {
@@ -64,7 +66,7 @@ public final class ServerCheck {
                 Map<String, Long> calls = check.readCalls(redis, info);
                 calls.forEach((command, count) -> check.calls.merge(command, count, Long::sum));
                 check.figures(info);
-                check.databases(info, allDatabases);
+                check.databases(info, allDatabases, leavesOutDatabases ? NOTE : WARNING);
                 check.events(redis);
                 check.modules(redis);
                 check.users(redis);
@@ -176,12 +178,12 @@ public final class ServerCheck {
         }
     }
 
-    private void databases(RedisInfo info, boolean allDatabases) {
+    private void databases(RedisInfo info, boolean allDatabases, Severity ifLeftOut) {
         for (int number : info.databases()) {
             if (!allDatabases && number != info.address().database()) {
                 add(
                         "other-database",
-                        NOTE,
+                        ifLeftOut,
                         "Database " + number + " has keys, which this command neither checks nor imports.",
                         ALL_DATABASES);
             } else if (allDatabases && number >= Database.COUNT) {
