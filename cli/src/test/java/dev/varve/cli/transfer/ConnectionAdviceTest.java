@@ -67,7 +67,8 @@ class ConnectionAdviceTest extends AdviceFixture {
     @Test
     @Follows({
         "from the address or from REDISCLI_AUTH. If the two differ, name the master itself",
-        "'SENTINEL masters' lists the names"
+        "'SENTINEL masters' lists the names",
+        "is a sentinel, and has no keys. Use ... +sentinel:// ... 'SENTINEL masters' lists."
     })
     void sentinelsLeadToTheirMaster() throws Exception {
         RedisAddress master = startRedis();
@@ -92,6 +93,8 @@ class ConnectionAdviceTest extends AdviceFixture {
             assertThat(reply(redis, advised("'(SENTINEL [^']*)'"))).contains("shop");
         }
         works(line + "shop");
+        fails("import redis://127.0.0.1:" + port);
+        works("import " + advised("Use (\\S+/)NAME") + "shop");
         works("import redis://127.0.0.1:" + master.port());
         assertThat(stored()).containsOnlyKeys("city");
     }

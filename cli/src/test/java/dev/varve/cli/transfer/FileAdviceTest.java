@@ -152,6 +152,25 @@ class FileAdviceTest extends AdviceFixture {
         takeKeys("a", "p/a");
     }
 
+    /** The Redis of the tests lacks {@code ACKED}, so it only holds the entries that Redis 8 may keep. */
+    @Test
+    @Follows("--verify shows such streams.")
+    void aboutAStreamThatIsTrimmedFurther() throws Exception {
+        RedisAddress redis = startRedis();
+        send(redis, "XADD s 1-0 n 1", "XADD s 2-0 n 2");
+        StringBuilder log = new StringBuilder();
+        for (String command : List.of("XADD s 1-0 n 1", "XADD s 2-0 n 2", "XTRIM s MAXLEN 1 ACKED")) {
+            log.append("*" + words(command).length + "\r\n");
+            for (String word : words(command)) {
+                log.append("$" + word.length() + "\r\n" + word + "\r\n");
+            }
+        }
+        write("trim.aof", log.toString());
+        works("import ./trim.aof");
+        fails("import " + as("", redis) + " --verify");
+        assertThat(said()).contains("'s': 2 entries in Redis, 1 entry in Varve");
+    }
+
     @Test
     @Follows("Import from redis://HOST without --follow, which works with any version.")
     void aboutANewerSnapshot() throws Exception {
