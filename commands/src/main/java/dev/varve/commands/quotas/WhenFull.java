@@ -2,7 +2,6 @@ package dev.varve.commands.quotas;
 
 import dev.varve.storage.format.ClusterLevel;
 import java.util.Arrays;
-import org.jspecify.annotations.Nullable;
 
 /** What a quota does when its prefix is full. The numbers are stored, and never change. */
 public enum WhenFull {
@@ -38,12 +37,12 @@ public enum WhenFull {
                 .orElseThrow(() -> new IllegalArgumentException("a quota has the unknown action " + number));
     }
 
-    /** Returns the constant with a {@link #text}, or null. */
-    public static @Nullable WhenFull named(String text) {
+    /** Returns the constant with a {@link #text}. There must be one. */
+    public static WhenFull named(String text) {
         return Arrays.stream(values())
                 .filter(each -> each.text.equals(text))
                 .findFirst()
-                .orElse(null);
+                .orElseThrow();
     }
 
     public int number() {

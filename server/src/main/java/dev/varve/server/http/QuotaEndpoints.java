@@ -7,17 +7,18 @@ import static dev.varve.protocol.QueryParameters.PREFIX64;
 import static dev.varve.protocol.QueryParameters.TIMEOUT;
 import static dev.varve.protocol.QueryParameters.WHEN_FULL;
 
-import dev.varve.commands.quotas.WhenFull;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.PrefixMistakes;
 import dev.varve.protocol.ProblemException;
+import dev.varve.protocol.QuotaList;
 import dev.varve.protocol.Routes;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
 import dev.varve.service.admin.QuotaAdmin;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -52,7 +53,7 @@ final class QuotaEndpoints {
         byte[] prefix = prefix(parameters);
         PrefixMistakes.requireSafe(prefix);
         long maxBytes = ParameterText.count(MAX_BYTES, parameters.text(MAX_BYTES));
-        WhenFull whenFull = whenFull(parameters);
+        String whenFull = whenFull(parameters);
         return (connection, request, body) -> connection
                 .server()
                 .admin()
@@ -66,10 +67,10 @@ final class QuotaEndpoints {
                         answer(connection, request));
     }
 
-    private static WhenFull whenFull(Parameters parameters) {
-        String text = parameters.optionalText(WHEN_FULL);
-        WhenFull named = text == null ? WhenFull.REFUSE : WhenFull.named(text);
-        if (named == null) {
+    private static String whenFull(Parameters parameters) {
+        String named = Objects.requireNonNullElse(parameters.optionalText(WHEN_FULL), QuotaList.REFUSE);
+        if (!List.of(QuotaList.REFUSE, QuotaList.EVICT, QuotaList.EVICT_EXPIRING)
+                .contains(named)) {
             throw new ProblemException(
                     ErrorCode.MALFORMED_PARAMETER,
                     "The query parameter \"" + WHEN_FULL + "\" has an unknown value.",

@@ -144,21 +144,25 @@ public final class QuotaAdmin {
 
     // ---- Changes. They need the right admin. A callback gets null or the failure, on any thread. ----
 
-    /** Gives a prefix a quota, or changes the one that it has. */
+    /**
+     * Gives a prefix a quota, or changes the one that it has.
+     *
+     * @param whenFull one of the constants of {@link QuotaList}
+     */
     public void set(
             Caller caller,
             byte[] prefix,
             long maxBytes,
-            WhenFull whenFull,
+            String whenFull,
             long deadlineNanos,
             Consumer<@Nullable ServiceException> callback) {
         caller.require(Permission.ADMIN);
-        QuotaChange change = new QuotaChange(prefix, Math.max(0, maxBytes), whenFull);
+        QuotaChange change = new QuotaChange(prefix, Math.max(0, maxBytes), WhenFull.named(whenFull));
         String invalid = change.refusal(Quotas.NONE);
         if (invalid != null) { // It must not raise the level.
             callback.accept(new ServiceException(ServiceException.Kind.INVALID_ARGUMENT, invalid));
         } else {
-            String terms = " " + maxBytes + " " + whenFull.text();
+            String terms = " " + maxBytes + " " + whenFull;
             change(caller, "quota-set", terms, change, deadlineNanos, callback);
         }
     }
