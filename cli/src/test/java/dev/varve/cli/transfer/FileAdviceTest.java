@@ -166,7 +166,9 @@ class FileAdviceTest extends AdviceFixture {
             }
         }
         write("trim.aof", log.toString());
-        works("import ./trim.aof");
+        fails("import ./trim.aof");
+        assertThat(said()).contains("--leave-out trimmed");
+        works("import ./trim.aof --leave-out trimmed");
         fails("import " + as("", redis) + " --verify");
         assertThat(said()).contains("'s': 2 entries in Redis, 1 entry in Varve");
     }

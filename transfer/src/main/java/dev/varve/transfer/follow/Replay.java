@@ -6,6 +6,7 @@ import dev.varve.commands.operations.Numbers;
 import dev.varve.storage.io.Environment;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.dump.RdbSource;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.redis.RedisConnection.Refusal;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -207,6 +208,19 @@ final class Replay implements AutoCloseable {
         return number.intValue();
     }
 
+    private void allowTrim(Step trim) {
+        Loss loss = new Loss(
+                Loss.Kind.TRIMMED,
+                trim.describe() + " has ACKED and an exact MAXLEN. Redis may stop above that length, and Varve then"
+                        + " trims more acknowledged entries. --verify shows such streams.");
+        if (!move.leavesOut(loss.kind())) {
+            throw new TransferException(loss.refusal());
+        } else if (!hasWarnedOfTrims) {
+            hasWarnedOfTrims = true;
+            move.display().say(loss.message());
+        }
+    }
+
     private void add(byte[][] command) {
         List<Step> steps;
         try {
@@ -215,6 +229,7 @@ final class Replay implements AutoCloseable {
                         + " until the resharding is complete.");
             }
             steps = rewriter.steps(command, database);
+            steps.stream().filter(Step::mayTrimMore).forEach(this::allowTrim);
         } catch (TransferException e) {
             flush();
             throw e;
@@ -225,12 +240,6 @@ final class Replay implements AutoCloseable {
             if (skippedSteps > 0) {
                 skippedSteps--;
                 continue;
-            }
-            if (!hasWarnedOfTrims && step.mayTrimMore()) {
-                hasWarnedOfTrims = true;
-                move.display()
-                        .say(step.describe() + " has ACKED and an exact MAXLEN. Redis may stop above that length,"
-                                + " and Varve then trims more acknowledged entries. --verify shows such streams.");
             }
             long bytes = step.sizeBytes();
             if (!batch.isEmpty()

@@ -23,6 +23,8 @@ public record Loss(Kind kind, String message) {
         LEASES,
         /** Symbolic links and special files. */
         LINKS,
+        /** Acknowledged entries of a stream, which Redis has kept above the length of a trim. */
+        TRIMMED,
         /** The writes that Redis takes during an import, or at the end of a move. */
         WRITES;
 
