@@ -135,7 +135,8 @@ public final class ExportCommand implements Callable<Integer> {
         if (RedisAddress.isIn(target)) {
             return toRedis(strip);
         } else if (redis.isGiven()) {
-            throw new Usage("--resp, --redis-tls-cert and --redis-tls-key are for Redis, not for files.");
+            throw new Usage(
+                    "--resp, --redis-tls-cert, --redis-tls-key and --redis-tls-name are for Redis, not for files.");
         }
         long started = console.ticker().nanos();
         Progress progress = Progress.start(console, "export", -1, " MiB", 1 << 20);

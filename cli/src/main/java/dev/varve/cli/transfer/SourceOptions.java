@@ -148,8 +148,8 @@ final class SourceOptions {
             return snapshot(console, prefixBytes);
         }
         if (redis.isGiven()) {
-            throw new Usage(
-                    "--match, --all-databases, --redis-tls-cert and --redis-tls-key are for Redis, not for files.");
+            throw new Usage("--match, --all-databases, --redis-tls-cert, --redis-tls-key and --redis-tls-name are for"
+                    + " Redis, not for files.");
         }
         Path path = Path.of(source);
         boolean isDirectory = !source.equals("-") && Files.isDirectory(path);

@@ -19,7 +19,7 @@ class UsageAdviceTest extends AdviceFixture {
     @Follows({
         "--allow-empty-source and --replace-live-data are for Redis and its files.",
         "--check, --verify, --mirror, --resp and --output are for Redis and its files.",
-        "--match, --all-databases, --redis-tls-cert and --redis-tls-key are for Redis, not for files.",
+        "--match, --all-databases, --redis-tls-cert, --redis-tls-key and --redis-tls-name are for Redis",
         "--columns, --header and --delimiter are for CSV.",
         "--columns takes two or three columns, such as --columns id,name",
         "--delimiter takes one character",
@@ -75,7 +75,7 @@ class UsageAdviceTest extends AdviceFixture {
     @Test
     @Follows({
         "--format is for files, not for Redis.",
-        "--resp, --redis-tls-cert and --redis-tls-key are for Redis, not for files.",
+        "--resp, --redis-tls-cert, --redis-tls-key and --redis-tls-name are for Redis, not for files.",
         "--strip-prefix needs --prefix.",
         "Standard output supports only --format ndjson and csv.",
         "does not indicate a format. Add --format ndjson, csv, dir or zip.",
