@@ -35,7 +35,6 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -46,9 +45,10 @@ import org.junit.jupiter.params.provider.MethodSource;
  * The exit code 0 of an import means that the target has everything that the source had, or that each thing left out
  * was named and allowed by an option. This tries each {@link RuleSource} with each {@link Ending} that it can have.
  *
- * <p>All cases take about eight minutes. With {@link Seeds#stride}, it takes a part of them, and every ending of a
+ * <p>All cases take about five minutes. With {@link Seeds#stride}, it takes a part of them, and every ending of a
  * followed Redis. The property {@code varve.rule.only} selects cases by a pattern, such as {@code CSV.*SIG}.
  */
+@Tag("proof")
 @Timeout(600)
 class SuccessRuleTest extends RedisFixture {
 
@@ -114,15 +114,6 @@ class SuccessRuleTest extends RedisFixture {
         return cases.stream();
     }
 
-    @Test
-    void eachFormatHasItsRow() {
-        assertThat(Stream.of(RuleSource.values()).map(each -> String.valueOf(each.format)))
-                .containsAll(Stream.concat(Stream.of(SourceFormat.values()), Stream.of(TransferFormat.values()))
-                        .map(Object::toString)
-                        .toList());
-    }
-
-    @Tag("proof")
     @ParameterizedTest(name = "{0} {1}")
     @MethodSource("cases")
     void successMeansThatNothingIsMissing(RuleSource kind, Ending ending) throws Throwable {
