@@ -40,7 +40,7 @@ final class Shortcuts implements Shortcut {
     /** A queue of JRaft must have so many free places, since other threads may add to it at the same time. */
     private static final int ROOM = 64;
 
-    /** A larger message is worth another thread, since it is copied. */
+    /** A larger message is worth another thread, since it is copied, and its answer may admit large writes. */
     private static final int MESSAGE_BYTES_MAX = 64 << 10;
 
     private static final int CANCEL_MILLIS_MIN = 10;
@@ -49,11 +49,15 @@ final class Shortcuts implements Shortcut {
     private final NodeInternals internals;
     private final LongPredicate isRecent;
 
+    /** The end of the log at the start. JRaft does not load those entries into its memory. */
+    private final long startIndex;
+
     /** @param isRecent returns whether the log knows the term of an entry without its lock or its disk */
     Shortcuts(RaftNode node, LongPredicate isRecent) {
         this.node = node;
         this.internals = node.internals;
         this.isRecent = isRecent;
+        this.startIndex = node.log.lastIndex();
     }
 
     /** Appends a proposal. Only one thread at a time may propose. */
@@ -112,6 +116,7 @@ final class Shortcuts implements Shortcut {
         return answer instanceof AppendEntriesResponse response
                 && request instanceof AppendEntriesRequest append
                 && response.getSuccess()
+                && append.getData().size() <= MESSAGE_BYTES_MAX
                 && holding(node.lock(false), () -> tryAcknowledgement(from, append, response, handling));
     }
 
@@ -207,9 +212,9 @@ final class Shortcuts implements Shortcut {
                 && internals.applier().hasAvailableCapacity(ROOM);
     }
 
-    /** JRaft keeps an entry in memory at least until it is applied. */
+    /** JRaft keeps an entry that it has appended in memory at least until it is applied. */
     private boolean knowsTerm(long index) {
-        return index > internals.applier().getLastAppliedIndex() || isRecent.test(index);
+        return index > Math.max(startIndex, internals.applier().getLastAppliedIndex()) || isRecent.test(index);
     }
 
     private static boolean attempt(Lock lock, BooleanSupplier isUsual, Runnable task) {

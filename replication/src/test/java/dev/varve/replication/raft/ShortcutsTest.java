@@ -3,10 +3,16 @@ package dev.varve.replication.raft;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.util.ThreadId;
+import dev.varve.storage.log.LogState;
+import dev.varve.testkit.SimulatedFileSystem;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.locks.Lock;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -70,6 +76,63 @@ class ShortcutsTest {
             assertThat(revisions.stream().map(CompletableFuture::join)).isSorted();
             cluster.awaitSame();
             cluster.assertLogsAreTheSame();
+        }
+    }
+
+    /** The counter of large messages admits and encodes further large writes. */
+    @Test
+    void theEventLoopLeavesTheAnswerToALargeMessageToAnotherThread() throws Exception {
+        try (Cluster cluster = new Cluster("large", Cluster.CALM_MILLIS)) {
+            cluster.found();
+            Cluster.Member leader = cluster.leader();
+            put(leader, 0).get();
+            BlockingQueue<String> threads = new LinkedBlockingQueue<>();
+            cluster.transport(leader).onLargeMessage(64 << 10, bytes -> {
+                if (bytes < 0) {
+                    threads.add(Thread.currentThread().getName());
+                }
+            });
+
+            for (int i = 0; i < 10; i++) {
+                Cluster.put(leader.node(), new byte[1], new byte[64 << 10]).get();
+
+                assertThat(List.of(threads.take(), threads.take())).noneMatch(name -> name.startsWith("varve-raft-io"));
+            }
+        }
+    }
+
+    /** JRaft reads the term of such an entry from the log, and that of a configuration from the disk. */
+    @Test
+    void anUnappliedEntryFromBeforeTheStartIsNotInMemory() throws Exception {
+        try (Cluster cluster = new Cluster("restarted", Cluster.CALM_MILLIS)) {
+            cluster.found();
+            Cluster.Member restarted = cluster.leader();
+            String leaderId =
+                    cluster.member(restarted.name().equals("a") ? "b" : "a").memberId();
+            cluster.members().stream()
+                    .filter(member -> !member.equals(restarted))
+                    .forEach(member -> cluster.crash(member, SimulatedFileSystem::killed));
+            long committed = restarted.state().log().lastIndex();
+            var _ = put(restarted, 0);
+            Eventually.until("it has the entry", () -> restarted.state().log().durableIndex() > committed);
+            cluster.crash(restarted, SimulatedFileSystem::killed);
+            cluster.start(restarted);
+            RaftNode node = cluster.raftNode(restarted);
+            LogState end = node.log.state();
+            AppendEntriesRequest heartbeat = AppendEntriesRequest.newBuilder()
+                    .setGroupId(cluster.name())
+                    .setServerId(leaderId)
+                    .setPeerId(restarted.memberId())
+                    .setTerm(node.vote.term())
+                    .setPrevLogIndex(end.lastIndex())
+                    .setPrevLogTerm(end.lastTerm())
+                    .setCommittedIndex(0)
+                    .build();
+            var _ = node.handleAppendEntriesRequest(heartbeat, new RpcRequestClosure(null));
+            assertThat(node.getLastAppliedLogIndex()).isLessThan(end.lastIndex());
+
+            assertThat(new Shortcuts(node, _ -> false).tryRequest(heartbeat, () -> {}))
+                    .isFalse();
         }
     }
 
