@@ -95,6 +95,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
         // The root obeys --max-level. A shard copies any level that the root has.
         this.levels = new LevelRequests(
                 transport, this::level, ClusterLevel.HIGHEST, this::leader, this::copyLevel, this::copyLevel);
+        raft().takeLevelFrom(() -> root.replica().level());
         this.voters = new VoterChange(raft(), transport, peers().statuses(), store.nodeId());
         this.parent = parentOf(store.state());
         this.usersWriter = users.answer(transport, requests(), () -> leadingTerm() != 0, this::lacksChild);

@@ -45,6 +45,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -124,6 +125,9 @@ public final class ReplicaNode implements AutoCloseable {
 
     /** True from such a request until another node leads, or this one has led. The election may take several terms. */
     private volatile boolean takesOver;
+
+    /** See {@link #takeLevelFrom}. */
+    private volatile IntSupplier rootLevel = () -> 0;
 
     /** Receives the events of a member, one call after the other. Must not block. */
     public interface Listener {
@@ -237,7 +241,7 @@ public final class ReplicaNode implements AutoCloseable {
                 environment.ticker(),
                 memory,
                 lease,
-                () -> state.clusterLevel() >= ClusterLevel.VERSION_0_5,
+                () -> Math.max(state.clusterLevel(), rootLevel.getAsInt()) >= ClusterLevel.VERSION_0_5,
                 haste,
                 options);
         this.truncation = new LogTruncation(node, state, storage, retention, this::onPool, transport);
@@ -560,6 +564,16 @@ public final class ReplicaNode implements AutoCloseable {
     /** See {@link ReadIndex#await}. */
     public void readIndex(boolean lease, Consumer<@Nullable String> callback) {
         reads.await(lease, callback);
+    }
+
+    /**
+     * Lets the follower of a shard ask for the lease once the root has the level. The shard itself copies a level only
+     * when a command needs it.
+     *
+     * @param root returns the level of the root. It must not block
+     */
+    public void takeLevelFrom(IntSupplier root) {
+        rootLevel = root;
     }
 
     /** See {@link RaftNode#isCurrentByLease}. */

@@ -2,14 +2,17 @@ package dev.varve.replication.node;
 
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
+import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.NodeCredentials;
+import dev.varve.replication.members.NodeProfile;
 import dev.varve.replication.raft.InterceptedFiles;
 import dev.varve.replication.repair.DamagedRead;
 import dev.varve.replication.transport.Peers;
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.Ticker;
@@ -101,6 +104,9 @@ public final class InProcessCluster implements AutoCloseable {
     /** Whether nodes that are started from now on give up a store that is damaged. */
     private boolean rebuilds;
 
+    /** The {@code --max-level} of nodes that are started from now on. */
+    private int maxLevel;
+
     public InProcessCluster() throws Exception {
         this(environment -> {});
     }
@@ -117,7 +123,19 @@ public final class InProcessCluster implements AutoCloseable {
             Consumer<SimulatedFileSystem> disk,
             int electionMillis)
             throws Exception {
+        this(retentionBytes, damaged, prepare, disk, electionMillis, ClusterLevel.HIGHEST);
+    }
+
+    private InProcessCluster(
+            long retentionBytes,
+            @Nullable AtomicBoolean damaged,
+            Consumer<Environment> prepare,
+            Consumer<SimulatedFileSystem> disk,
+            int electionMillis,
+            int maxLevel)
+            throws Exception {
         LATEST.set(this);
+        this.maxLevel = maxLevel;
         this.retentionBytes = retentionBytes;
         this.electionMillis = electionMillis;
         this.damaged = damaged;
@@ -127,6 +145,17 @@ public final class InProcessCluster implements AutoCloseable {
         disks.values().forEach(disk);
         prepare.accept(environment(NAMES.getFirst()));
         startAll();
+    }
+
+    /** Starts a cluster at a lower level, and restarts its nodes without that limit. */
+    static InProcessCluster upgradedFrom(int level) throws Exception {
+        InProcessCluster cluster = new InProcessCluster(
+                RETENTION_BYTES, null, environment -> {}, disk -> {}, ClusterOptions.ELECTION_MILLIS_DEFAULT, level);
+        until("the cluster has its level", () -> cluster.node("n1").replica().level() == level);
+        cluster.stopAll();
+        cluster.maxLevel = ClusterLevel.HIGHEST;
+        cluster.startAll();
+        return cluster;
     }
 
     /** Starts a cluster whose disks have this size. */
@@ -279,7 +308,8 @@ public final class InProcessCluster implements AutoCloseable {
                         retentionBytes,
                         ClusterOptions.CATCH_UP_BYTES_PER_SECOND_DEFAULT,
                         rebuilds,
-                        name.equals(forced)),
+                        name.equals(forced),
+                        new NodeProfile(maxLevel, List::of, EncodedOperation.Decoder.NONE)),
                 DATA,
                 SIZES,
                 environment,
