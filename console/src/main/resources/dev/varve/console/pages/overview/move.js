@@ -22,6 +22,7 @@ const UNFINISHED = {
 export async function unfinishedMove(view) {
   try {
     if (!may('read', STATE)) return [];
+    /** @type {{entries: {key?: string}[]}} */
     const { entries } = await view.get('v1/keys', { prefix: STATE, limit: 1000, consistency: 'stale' });
     return entries.some((entry) => !entry.key?.endsWith(FINISHED)) ? [UNFINISHED] : [];
   } catch (error) {
