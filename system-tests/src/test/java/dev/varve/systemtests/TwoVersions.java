@@ -16,9 +16,9 @@ record TwoVersions(Path directory) implements ClusterProcesses.Starter {
     /** The property that names the launcher of a built checkout of the older version. */
     static final String OLDER = "varve.upgrade.from";
 
-    /** Takes effect at the next start of the node, which gets these further options. */
+    /** Takes effect at the next start of the node, which gets these further options, and reads by a lease. */
     void upgrade(String name, String... options) throws IOException {
-        Files.writeString(mark(name), String.join(" ", options));
+        Files.writeString(mark(name), "--reads=lease " + String.join(" ", options));
     }
 
     /** Takes effect at the next start of the node. */
