@@ -11,6 +11,7 @@ import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.ShardView;
 import dev.varve.commands.shards.WrongShard;
+import dev.varve.replication.group.QuickCallback;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardReplica;
@@ -526,12 +527,13 @@ final class Reading implements ReadRequest {
     /** Suspends a request until a callback is called. A failure ends the request. */
     static void await(ReadRequest request, Consumer<Consumer<@Nullable StoreException>> begin, Runnable then) {
         Executor suspended = request.suspend();
-        begin.accept(failure -> suspended.execute(() -> guarded(request, () -> {
+        QuickCallback resume = failure -> suspended.execute(() -> guarded(request, () -> {
             if (failure != null) {
                 throw failure;
             }
             then.run();
-        })));
+        }));
+        begin.accept(resume);
     }
 
     /** Takes a step on the thread of a request. A failure, such as a store that another one replaces, ends it. */

@@ -299,9 +299,15 @@ public final class GroupRequests {
     public void awaitCurrent(Consistency consistency, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
         switch (consistency) {
             case STALE -> callback.accept(null);
-            case LEASE -> leaseRounds.await(deadlineNanos, callback);
-            case LINEARIZABLE -> rounds.await(deadlineNanos, callback);
+            case LEASE -> leaseRounds.await(deadlineNanos, offLoop(callback));
+            case LINEARIZABLE -> rounds.await(deadlineNanos, offLoop(callback));
         }
+    }
+
+    private Consumer<@Nullable StoreException> offLoop(Consumer<@Nullable StoreException> callback) {
+        return callback instanceof QuickCallback
+                ? callback
+                : failure -> transport.offLoop(() -> callback.accept(failure));
     }
 
     /**
@@ -376,7 +382,7 @@ public final class GroupRequests {
 
     /** Waits until this node has applied the present time of the leader; see {@link Replica#awaitTime}. */
     public void awaitTime(long deadlineNanos, Consumer<@Nullable StoreException> callback) {
-        timeRounds.await(deadlineNanos, callback);
+        timeRounds.await(deadlineNanos, offLoop(callback));
     }
 
     /** See {@link Replica#roundNanos}. */

@@ -7,6 +7,7 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.group.LeaderSequencer;
+import dev.varve.replication.group.QuickCallback;
 import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.members.LevelRequests;
 import dev.varve.replication.members.PeerStatusTable;
@@ -248,13 +249,14 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
 
     private Consumer<@Nullable StoreException> thenUsers(
             long deadlineNanos, Consumer<@Nullable StoreException> callback) {
-        return failure -> {
+        QuickCallback next = failure -> {
             if (failure == null) {
                 users.await(deadlineNanos, callback);
             } else {
                 callback.accept(failure);
             }
         };
+        return callback instanceof QuickCallback ? next : next::accept;
     }
 
     @Override

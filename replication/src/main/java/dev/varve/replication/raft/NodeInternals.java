@@ -31,6 +31,7 @@ import java.lang.reflect.Method;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ScheduledFuture;
+import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -46,6 +47,7 @@ final class NodeInternals {
     private static final Field REPLICATORS = field(NodeImpl.class, "replicatorGroup");
     private static final Field LOG = field(NodeImpl.class, "logManager");
     private static final Field ENTRIES = field(LogManagerImpl.class, "logsInMemory");
+    private static final Field LOG_LOCK = field(LogManagerImpl.class, "readLock");
     private static final Field CHANGE = field(NodeImpl.class, "confCtx");
     private static final Field CHANGE_STAGE = field(CHANGE.getType(), "stage");
     private static final Field MEMBERS = field(NodeImpl.class, "conf");
@@ -98,6 +100,11 @@ final class NodeInternals {
 
     LogManager log() {
         return (LogManager) read(LOG, node);
+    }
+
+    /** Returns the lock that a reader of the log takes. */
+    Lock logLock() {
+        return (Lock) read(LOG_LOCK, log());
     }
 
     /** Returns the size of the entries that JRaft holds until they are durable and applied. */

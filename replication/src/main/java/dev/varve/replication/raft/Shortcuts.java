@@ -206,10 +206,11 @@ final class Shortcuts implements Shortcut {
         return node.getNodeState() == State.STATE_LEADER;
     }
 
-    /** A thread that finds a queue full waits, and may hold the lock of JRaft's log meanwhile. */
+    /** A thread that finds a queue full waits. It may hold the lock of JRaft's log meanwhile, or while it reads. */
     private boolean hasRoom() {
         return internals.log().hasAvailableCapacityToAppendEntries(ROOM)
-                && internals.applier().hasAvailableCapacity(ROOM);
+                && internals.applier().hasAvailableCapacity(ROOM)
+                && holding(internals.logLock(), () -> true);
     }
 
     /** JRaft keeps an entry that it has appended in memory at least until it is applied. */

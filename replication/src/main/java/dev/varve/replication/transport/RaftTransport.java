@@ -344,6 +344,19 @@ public final class RaftTransport implements AutoCloseable {
         return ready;
     }
 
+    /** Runs a task at once, but passes it to a worker if this thread is the event loop and a worker has room. */
+    public void offLoop(Runnable task) {
+        if (network.loop.inEventLoop()) {
+            try {
+                workers().execute(task);
+                return;
+            } catch (RejectedExecutionException e) {
+                logger.debug("no worker is free, so the event loop runs a task", e);
+            }
+        }
+        task.run();
+    }
+
     /** Lets the event loop offer this group's Raft messages to a shortcut from now on. */
     public void take(Shortcut newShortcut) {
         shortcut = newShortcut;
