@@ -86,6 +86,19 @@ class SourceFailoverTest extends FollowFixture {
         assertThat(call(varve(), "GET n")).isEqualTo("4");
     }
 
+    /** All databases of a server have one replication id. */
+    @Test
+    void doesNotContinueWithAnotherDatabaseOfTheSameServer() throws Exception {
+        RedisAddress master = startRedis(NO_DELAY, NO_PINGS);
+        send(master, "SELECT 3", "SET three 3");
+        Import moving = new Import(as("", master) + "/0").following();
+        stopAtNextPush(moving, master);
+        String other = as("", master) + "/3";
+
+        assertThat(new Import(other, "--mirror", "--yes").following().finish()).contains("Copied");
+        assertThat(stored()).containsOnlyKeys("three");
+    }
+
     /** The position lies within a transaction that the replica has never got. */
     @Test
     void copiesAgainIfThePromotedReplicaLacksAnAppliedCommand() throws Exception {

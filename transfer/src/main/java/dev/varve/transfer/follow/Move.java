@@ -155,7 +155,10 @@ public final class Move {
         others.requireNoneIn(scope.ranges());
         boolean isOwn = !stored.isEmpty()
                 && (stored.values().stream().allMatch(at -> at.origin().equals(source))
-                        || stored.values().stream().map(Position::history).anyMatch(histories.get()::contains));
+                        || stored.values().stream()
+                                .filter(this::isOfSameDatabases)
+                                .map(Position::history)
+                                .anyMatch(histories.get()::contains));
         boolean isFinishing =
                 stored.values().stream().anyMatch(at -> at.history().equals(Position.FINISHING));
         isUnfinished = isOwn && !isFinishing;
@@ -189,6 +192,11 @@ public final class Move {
             obsolete.removeAll(uncopied);
         }
         return true;
+    }
+
+    /** All databases of a server have one replication id, and the address of the server ends with the database. */
+    private boolean isOfSameDatabases(Position at) {
+        return scope.mapping().allDatabases() || at.origin().endsWith("/" + scope.onlyDatabase());
     }
 
     private void requireReplaceable(boolean isLive) {
