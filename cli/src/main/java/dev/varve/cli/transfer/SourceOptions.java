@@ -251,9 +251,15 @@ final class SourceOptions {
         }
     }
 
-    /** Call it before the keys that the source lacks are deleted. With {@code --format rdb}, files count as named. */
+    /**
+     * Call it before the keys that the source lacks are deleted. {@code --format rdb} turns the check off only for
+     * files that are named one by one. A directory may need that option to choose among its files.
+     */
     void requireAllShards(Source items) {
-        if (format == null && items instanceof RdbSource snapshots) {
+        boolean isConfirmed = format != null
+                && files != null
+                && files.areNamedBy(names().stream().map(Path::of).toList());
+        if (!isConfirmed && items instanceof RdbSource snapshots) {
             snapshots.requireAllShards();
         }
     }

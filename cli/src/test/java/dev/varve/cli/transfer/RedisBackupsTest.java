@@ -143,7 +143,8 @@ class RedisBackupsTest extends RedisFixture {
     }
 
     @Test
-    @Follows({"--mirror would delete the keys of that shard. If that is intended, add --format rdb."})
+    @Follows({"--mirror would delete the keys of that shard. If that is intended, name each file, and add --format rdb."
+    })
     void oneShardDoesNotMirrorAwayTheOthers() throws Exception {
         List<String> keys = IntStream.range(0, 200).mapToObj(i -> "order:" + i).toList();
         String low = snapshot(
@@ -156,6 +157,12 @@ class RedisBackupsTest extends RedisFixture {
 
         run(FAILED, "import", high, "--mirror", "--yes");
         assertThat(shell.err()).contains("Name the files of all shards", "add --format rdb");
+        assertThat(stored()).hasSize(lowKeys);
+
+        // Here the option only chooses among the files of the directory.
+        sh("mkdir backup; cp high.rdb backup; echo Monday > backup/README");
+        run(FAILED, "import", at("backup"), "--mirror", "--yes", "--format", "rdb");
+        assertThat(shell.err()).contains("Name the files of all shards");
         assertThat(stored()).hasSize(lowKeys);
 
         run(OK, "import", low, high, "--mirror", "--yes");

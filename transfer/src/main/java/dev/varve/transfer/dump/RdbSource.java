@@ -146,7 +146,7 @@ public final class RdbSource implements Source {
     public void requireAllShards() {
         if (missingSlots != null) {
             throw new TransferException(missingSlots + " Nothing was imported, because --mirror would delete the keys"
-                    + " of that shard. If that is intended, add --format rdb.");
+                    + " of that shard. If that is intended, name each file, and add --format rdb.");
         }
     }
 

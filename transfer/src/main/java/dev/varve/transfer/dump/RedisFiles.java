@@ -260,6 +260,12 @@ public final class RedisFiles {
         return snapshots;
     }
 
+    /** Returns whether each snapshot is one of these paths, and was not found in a directory or archive. */
+    public boolean areNamedBy(List<Path> paths) {
+        List<String> names = paths.stream().map(Path::toString).toList();
+        return snapshots.stream().map(StoredFile::path).allMatch(names::contains);
+    }
+
     /** The sum of the sizes of the snapshots, as they are stored. */
     public long snapshotBytes() {
         return snapshots.stream().mapToLong(StoredFile::sizeBytes).sum();
