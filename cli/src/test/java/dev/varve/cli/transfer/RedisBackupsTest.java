@@ -172,6 +172,15 @@ class RedisBackupsTest extends RedisFixture {
         assertThat(stored()).hasSize(keys.size() - lowKeys);
     }
 
+    @Test
+    void concatenatedSnapshotsAreRefused() throws Exception {
+        snapshot("first.rdb", List.of("a"));
+        snapshot("second.rdb", List.of("b"));
+        sh("cat first.rdb second.rdb > both.rdb");
+
+        isRefused(at("both.rdb"), "Another snapshot follows", "Nothing was imported.");
+    }
+
     private static boolean isLow(String key) {
         return RedisCluster.slot(key.getBytes(UTF_8)) < 8192;
     }

@@ -126,11 +126,14 @@ public final class DumpFile {
     }
 
     /** Call it behind a snapshot. Redis ignores any other bytes there. */
-    static void requireNoCommands(String name, CountedInput in) {
+    static void requireEnd(String name, CountedInput in) {
         try {
             if (in.peek() == '*' || in.peek() == '#') {
                 throw new TransferException("Commands follow the snapshot in " + name + ", so it is an AOF. Import it"
                         + " alone, from a file, with --format aof.");
+            } else if (in.peek() == 'R' || in.peek() == 'V') {
+                throw new TransferException("Another snapshot follows the first one in " + name + ". Name the snapshot"
+                        + " of each shard as a file of its own, all in one command.");
             }
         } catch (IOException e) {
             throw flaw(name, in.count(), e);

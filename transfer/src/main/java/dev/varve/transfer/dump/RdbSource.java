@@ -171,7 +171,7 @@ public final class RdbSource implements Source {
                 }
             }
             if (ownsInput) {
-                DumpFile.requireNoCommands(name, in);
+                DumpFile.requireEnd(name, in);
             }
         } while (openNextFile());
         return null;

@@ -57,7 +57,7 @@ final class SnapshotSurvey implements RdbFile.Visitor {
                 try (CountedInput in = DumpFile.open(file, read)) {
                     DumpFile.readSnapshot(file.path(), in, survey);
                     contentBytes += in.count();
-                    DumpFile.requireNoCommands(file.path(), in);
+                    DumpFile.requireEnd(file.path(), in);
                 }
                 survey.index++;
             }
