@@ -256,7 +256,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
                 callback.accept(failure);
             }
         };
-        return callback instanceof QuickCallback ? next : next::accept;
+        return callback instanceof QuickCallback ? next : failure -> next.accept(failure); // Without the mark.
     }
 
     @Override

@@ -43,7 +43,7 @@ final class ReadChecks {
                     node,
                     node + " has --reads=lease, but the cluster has level " + level
                             + ". So each read still waits for a majority.",
-                    "Upgrade all nodes, and start one with " + MIN_LEVEL
+                    "Upgrade all nodes, and run them without --max-level. Then restart one with " + MIN_LEVEL
                             + ". Older versions cannot open the data afterwards."));
         }
         long percent = percentInRounds();
