@@ -18,8 +18,8 @@ import java.io.IOException;
 /** The part of {@code varve import} that applies the commands of Redis: {@code --follow}, and AOF files. */
 final class CommandImport {
 
-    private static final String UNFINISHED = "The move is not finished: the target has the source's data up to some"
-            + " point, and they do not expire. The same command continues there. With --restart it copies everything"
+    private static final String UNFINISHED = "The move is not finished: the target has the source's keys up to some"
+            + " point, and none of them expires. The same command continues there. With --restart it copies everything"
             + " again, which also passes a command that Varve can never apply. With --finish it keeps what is there.";
 
     private final Console console;

@@ -37,7 +37,7 @@ final class MoveDisplay implements Display {
     @Override
     public synchronized void lag(long nanos) {
         if (shown.isEmpty()) {
-            say("Stop the writers. When the lag is 0, press Ctrl-C and switch the address.");
+            say("Stop the writers. When the lag is 0, press Ctrl-C. Switch the address once the move is finished.");
         }
         String seconds = nanos == 0 ? "0" : String.format(Locale.ROOT, "%.2f", Math.max(0.01, nanos / 1e9));
         String text = "Following: " + seconds + " s behind.";

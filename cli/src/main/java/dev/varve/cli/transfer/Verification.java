@@ -205,7 +205,8 @@ final class Verification {
             lines.add(
                     move.varve().isRestricted()
                             ? "A key that this user may not read counts as missing. Use --match, or another user."
-                            : "If programs were writing, stop them and repeat this. --mirror makes Varve equal to Redis.");
+                            : "If programs were writing, stop them and repeat this. Before the switch, --mirror makes Varve equal"
+                                    + " to Redis.");
         }
         return lines.stream().map(Printable::line).toList();
     }

@@ -22,7 +22,7 @@ class ImportAdviceTest extends AdviceFixture {
         "after an earlier import, --mirror deletes them.",
         "To delete them, repeat the command with --yes.",
         "; -o raw lists all.",
-        "stop them and repeat this. --mirror makes Varve equal to Redis."
+        "stop them and repeat this. Before the switch, --mirror makes Varve equal to Redis."
     })
     void surplusKeysAreListedAndDeleted() throws Exception {
         RedisAddress redis = startRedis();

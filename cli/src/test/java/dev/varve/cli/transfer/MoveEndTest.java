@@ -42,7 +42,8 @@ class MoveEndTest extends FollowFixture {
             Import moving = new Import(as("", redis)).following();
             moving.stop();
             assertThat(moving.ends(ExitCode.FAILED))
-                    .contains("has taken writes after the order to switch (incr)", "name=billing", "is not finished")
+                    .contains(
+                            "has taken writes since the move was told to end (incr)", "name=billing", "is not finished")
                     .contains("Stop the writers, and repeat the command", "--leave-out writes")
                     .doesNotContain("The move is finished");
             writer.pause();
@@ -51,6 +52,25 @@ class MoveEndTest extends FollowFixture {
                     .doesNotContain("Copied");
         }
         assertThat(call(varve(), "GET orders")).isEqualTo(call(redis, "GET orders"));
+    }
+
+    @Test
+    void aReplicaThatLagsDoesNotEndTheMove() throws Exception {
+        RedisAddress master = startRedis(NO_DELAY);
+        send(master, "SET early 1");
+        RedisAddress replica = startRedis(NO_DELAY, "replicaof 127.0.0.1 " + master.port());
+        send(master, "SET copied 1", "WAIT 1 0");
+        Import moving = new Import(as("", replica)).following();
+        send(replica, "CLIENT PAUSE 600000 WRITE");
+        send(master, "SET late 1");
+
+        moving.stop();
+
+        assertThat(moving.ends(ExitCode.FAILED)).contains("is a replica, and has yet to apply");
+        send(replica, "CLIENT UNPAUSE");
+        send(master, "SET last 1", "WAIT 1 0");
+        new Import(as("", replica)).following().finish();
+        assertThat(stored()).containsOnlyKeys("early", "copied", "late", "last");
     }
 
     @Test

@@ -88,7 +88,7 @@ class NewerSourcesTest extends FollowFixture {
     }
 
     private void assertFollowsAndReplays(RedisAddress redis, String forms, String... first) throws Exception {
-        Import moving = new Import(as("", redis), "--prefix", "live:").following();
+        Import moving = new Import(as("", redis), "--prefix", "live:", "--leave-out", "trimmed").following();
         List<String> lines = forms.lines().toList();
         List<String> commands = new ArrayList<>(List.of(first));
         for (int i = 0; i < 60 * lines.size(); i++) {
@@ -108,7 +108,7 @@ class NewerSourcesTest extends FollowFixture {
 
         String log =
                 directory.resolve("redis-" + redis.port() + "/appendonlydir").toString();
-        run(ExitCode.OK, "import", log, "--prefix", "log:");
+        run(ExitCode.OK, "import", log, "--prefix", "log:", "--leave-out", "trimmed");
         run(ExitCode.OK, "import", as("", redis), "--prefix", "log:", "--verify", "--tolerance", "1m");
     }
 

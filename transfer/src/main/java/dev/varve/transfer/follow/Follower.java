@@ -146,8 +146,8 @@ final class Follower implements AutoCloseable {
                 throw tooManyCopies();
             } else if (position != null) {
                 move.display()
-                        .say(info.address() + " no longer has the next commands, so the copy starts again, and the"
-                                + " former one is deleted. If Redis was not restarted or replaced, raise its"
+                        .say(info.address() + " no longer has the next commands, so a new copy must replace the"
+                                + " former one. If Redis was not restarted or replaced, raise its"
                                 + " repl-backlog-size and its client-output-buffer-limit for replicas.");
             }
             copying.lock();

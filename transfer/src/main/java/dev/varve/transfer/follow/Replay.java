@@ -211,7 +211,7 @@ final class Replay implements AutoCloseable {
     private void allowTrim(Step trim) {
         Loss loss = new Loss(
                 Loss.Kind.TRIMMED,
-                trim.describe() + " has ACKED and an exact MAXLEN. Redis may stop above that length, and Varve then"
+                trim.describe() + " has ACKED and MAXLEN. Redis may stop above that length, and Varve then"
                         + " trims more acknowledged entries. --verify shows such streams.");
         if (!move.leavesOut(loss.kind())) {
             throw new TransferException(loss.refusal());

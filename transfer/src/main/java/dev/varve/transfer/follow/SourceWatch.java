@@ -95,8 +95,11 @@ final class SourceWatch {
         for (Slots slots : masters.slots()) {
             WriteCounts before = Objects.requireNonNull(counts.get(slots));
             WriteCounts now = ask(slots, WriteCounts::of);
-            if (now.hasWritesSince(before) && !isOnlyInOtherDatabases(slots)) {
-                found.add(now.describeSince(before, "after the order to switch", clients(slots)));
+            if (now.info().unappliedBytes() > 0) {
+                found.add(masters.name(slots) + " is a replica, and has yet to apply "
+                        + Wording.count(now.info().unappliedBytes(), "byte") + " of commands from its master.");
+            } else if (now.hasWritesSince(before) && !isOnlyInOtherDatabases(slots)) {
+                found.add(now.describeSince(before, "since the move was told to end", clients(slots)));
             }
         }
         return found.isEmpty() ? null : String.join(" ", found);

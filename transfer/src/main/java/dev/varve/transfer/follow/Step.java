@@ -27,10 +27,9 @@ record Step(List<byte[]> words, List<byte[]> keys, boolean datesFields) {
         if (!name.equals("XADD") && !name.equals("XTRIM")) {
             return false;
         }
-        // An equals sign marks the length that an approximate trim has reached.
         List<String> options =
                 words.stream().skip(2).limit(5).map(Rewriter::upper).toList();
-        return options.contains("ACKED") && options.contains("MAXLEN") && !options.contains("=");
+        return options.contains("ACKED") && options.contains("MAXLEN");
     }
 
     /** Names the command and its key, and no value. */

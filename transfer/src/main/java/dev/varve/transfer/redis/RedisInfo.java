@@ -65,6 +65,11 @@ public record RedisInfo(RedisAddress address, Map<String, String> fields) {
         return has("role", "replica") || has("role", "slave");
     }
 
+    /** Returns how many bytes of commands a replica has received, and not applied. An old Redis does not tell. */
+    public long unappliedBytes() {
+        return Math.max(0, number("slave_read_repl_offset") - number("slave_repl_offset"));
+    }
+
     /** Whether the server is a Valkey. That also reports a version of Redis, which stays at 7.2. */
     public boolean isValkey() {
         return fields.containsKey("valkey_version") || has("server", "valkey");

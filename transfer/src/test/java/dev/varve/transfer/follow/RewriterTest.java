@@ -122,7 +122,7 @@ class RewriterTest {
     @CsvSource(delimiter = '|', textBlock = """
             xtrim s maxlen 5 acked | true
             xadd s nomkstream acked maxlen 5 1-0 a 1 | true
-            xtrim s maxlen = 5 limit 9 acked | false
+            xtrim s maxlen = 5 limit 9 acked | true
             xtrim s minid 5 acked | false
             rpush s acked maxlen | false
             """)
