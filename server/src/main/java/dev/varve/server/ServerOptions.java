@@ -198,7 +198,7 @@ public record ServerOptions(
     }
 
     /** Returns the consistency of a read that names none. Only from its level on do all voters keep a lease safe. */
-    public Consistency readsAt(int level) {
+    Consistency readsAt(int level) {
         return readsByLease && level >= ClusterLevel.VERSION_0_5 ? Consistency.LEASE : Consistency.LINEARIZABLE;
     }
 

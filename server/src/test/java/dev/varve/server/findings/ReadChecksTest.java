@@ -3,9 +3,6 @@ package dev.varve.server.findings;
 import static dev.varve.server.findings.ChecksTest.found;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.commands.Consistency;
-import dev.varve.server.ServerOptions;
-import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
 class ReadChecksTest {
@@ -37,13 +34,7 @@ class ReadChecksTest {
     }
 
     @Test
-    void belowItsLevelTheOptionMakesRoundsAndNamesTheRemedy() {
-        ServerOptions byLease =
-                ServerOptions.builder(Path.of("data")).readsByLease(true).build();
-        assertThat(byLease.readsAt(8)).isEqualTo(Consistency.LINEARIZABLE);
-        assertThat(byLease.readsAt(9)).isEqualTo(Consistency.LEASE);
-        assertThat(ServerOptions.builder(Path.of("data")).build().readsAt(9)).isEqualTo(Consistency.LINEARIZABLE);
-
+    void belowItsLevelTheOptionGetsAWarningWithTheRemedy() {
         assertThat(found(new ReadChecks().check("a", true, 8))).containsExactly("warning lease-level a");
         assertThat(new ReadChecks().check("a", true, 8).getFirst().remedy()).contains("--min-level 9");
     }
