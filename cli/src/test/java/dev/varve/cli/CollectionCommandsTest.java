@@ -243,7 +243,7 @@ class CollectionCommandsTest {
             AtomicBoolean isFirst = new AtomicBoolean(true);
             String exported;
             try (Proxy proxy = new Proxy((request, body, answer) -> {
-                if (!isFirst.getAndSet(false)) {
+                if (answer.body().length < 400_000 || !isFirst.getAndSet(false)) {
                     return answer;
                 }
                 if (deleted) {

@@ -156,7 +156,7 @@ class FollowTest extends FollowFixture {
                 "EXEC");
         catchUp(redis, "old:");
         send(redis, "INCR n");
-        assertThat(moving.finish()).contains("so the copy starts again");
+        assertThat(moving.finish()).contains("so a new copy must replace the former one");
         assertThat(stored()).containsOnlyKeys("foreign", "old:n", "old:mark");
         assertThat(call(varve(), "GET old:n")).isEqualTo("5");
     }

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.varve.cli.ExitCode;
-import dev.varve.testkit.MissingTool;
 import dev.varve.testkit.Seeds;
 import dev.varve.testkit.network.FreePort;
 import dev.varve.transfer.redis.RedisAddress;
@@ -66,7 +65,8 @@ class NewerSourcesTest extends FollowFixture {
     private final Random random = new Random(Seeds.first());
 
     private RedisAddress start(String typicalCommand, String name, String... settings) throws Exception {
-        assumeTrue(has(startRedis(), typicalCommand), () -> MissingTool.skip("redis-server is not " + name));
+        // No one server fits all tests of this class. Each has a suite, which fails if its tests are skipped.
+        assumeTrue(has(startRedis(), typicalCommand), "redis-server is not " + name);
         return startRedis(settings);
     }
 
