@@ -58,7 +58,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Runs every line of the three stories of docs/operations/backup.md, on three nodes with TLS and users. The last one is
+ * Runs the three stories of docs/operations/backup.md and undo.md, on three nodes with TLS and users. The last one is
  * the drill: under load all disks are lost, and the cluster is restored to a stated moment.
  */
 @EnabledOnOs(OS.LINUX)
@@ -70,6 +70,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 class BackupPageTest {
 
     private static final Path PAGE = Path.of("../docs/operations/backup.md");
+    private static final Path UNDO = Path.of("../docs/operations/undo.md");
     private static final String TIME = "2026-12-23T10:00:00Z";
     private static final int ORDERS = 50;
 
@@ -118,11 +119,11 @@ class BackupPageTest {
     }
 
     /** Returns the blocks of commands under a heading. */
-    private List<String> story(String heading, int blocks) throws IOException {
-        String page = Files.readString(PAGE);
+    private List<String> story(Path file, String heading, int blocks) throws IOException {
+        String page = Files.readString(file);
         int start = page.indexOf("\n## " + heading + "\n");
         String section = page.substring(start, page.indexOf("\n## ", start + 1));
-        List<String> story = machines.blocks(PAGE, "sh").stream()
+        List<String> story = machines.blocks(file, "sh").stream()
                 .filter(block -> section.contains("```sh\n" + block + "```"))
                 .map(block ->
                         block.replace("/mnt/backup", directory.resolve("backup").toString()))
@@ -165,7 +166,7 @@ class BackupPageTest {
     @Test
     @Order(1)
     void theNightlyBackup() throws Exception {
-        List<String> story = story("The nightly backup", 3);
+        List<String> story = story(PAGE, "The nightly backup", 3);
         own(story.get(0));
         assertThat(own(story.get(1))).contains("Nothing is damaged or missing");
         archiver = archive(story.get(2));
@@ -177,7 +178,7 @@ class BackupPageTest {
     @Test
     @Order(2)
     void somebodyDeletedTheWrongPrefix() throws Exception {
-        List<String> story = story("Somebody deleted the wrong prefix", 4);
+        List<String> story = story(UNDO, "Somebody deleted the wrong prefix", 4);
         for (int i = 0; i < ORDERS; i++) {
             put("app/orders/" + i, "order " + i);
         }
@@ -201,7 +202,7 @@ class BackupPageTest {
     @Test
     @Order(3)
     void everythingIsLostUnderLoad() throws Exception {
-        List<String> story = story("Everything is lost", 5);
+        List<String> story = story(PAGE, "Everything is lost", 5);
         assertThat(increment("before")).isEqualTo("1");
         Queue<Write> writes = new ConcurrentLinkedQueue<>();
         Instant moment = loseEverythingUnderLoad(writes);

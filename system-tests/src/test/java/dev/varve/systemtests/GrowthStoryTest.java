@@ -53,6 +53,19 @@ import org.junit.jupiter.api.parallel.Isolated;
  * The life of a cluster that outgrows its disks, while clients write. The nodes are processes, and each has a small
  * file system of its own, which takes root. No command names a shard, and only the balancer's waits are shortened. Each
  * stage prints how full the disks are. After a failure the nodes' logs stay in the temporary directory.
+ *
+ * <p>Disks of 256 MiB get new keys with values of 64 KiB, at up to 5 MiB a second, and no client gets a 507. Without
+ * shards such a disk holds less than 240 MiB. At the end the cluster is restored onto four machines, and a delete is
+ * undone. All that takes about eight minutes on two busy processors. These are the higher figures of two runs:
+ *
+ * <pre>
+ * stage                                            data     shards  fullest disk afterwards  at its peak
+ * three nodes are filled                           153 MiB   8      64 %                     78 %
+ * three more join                                  153 MiB   8      34 %                     64 %
+ * six nodes are filled                             288 MiB  16      61 %                     76 %
+ * one is destroyed, and its replicas are replaced  288 MiB  16      75 %                     75 %
+ * one joins, and another is drained                288 MiB  16      76 %                     76 %
+ * </pre>
  */
 @Tag("proof")
 @Timeout(1800)

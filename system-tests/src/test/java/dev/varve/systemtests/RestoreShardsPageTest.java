@@ -44,7 +44,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs every line of docs/operations/restore-shards.md, on the backups of a cluster whose clients move money between
+ * Runs each restore of docs/operations/restore-shards.md, on the backups of a cluster whose clients move money between
  * shards. The nodes and {@code backup run} are processes, and the other commands run in this one.
  */
 @Tag("proof")
@@ -74,8 +74,9 @@ class RestoreShardsPageTest {
 
     @BeforeEach
     void prepare() throws IOException {
+        String page = Files.readString(PAGE);
         Pattern.compile("(?s)```sh\n(.*?)```")
-                .matcher(Files.readString(PAGE))
+                .matcher(page.substring(page.indexOf("\n## Somebody deleted the wrong prefix\n")))
                 .results()
                 .flatMap(block -> block.group(1).lines())
                 .forEach(line -> lines.add(line.replaceFirst("^varve ", "")

@@ -31,12 +31,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs every line of docs/operations/shard-recovery.md. The nodes are processes. */
+/** Runs every line of the recovery in docs/operations/shard-troubles.md. The nodes are processes. */
 @Tag("proof")
 @Timeout(400)
 class ShardRecoveryPageTest {
 
-    private static final Path PAGE = Path.of("../docs/operations/shard-recovery.md");
+    private static final Path PAGE = Path.of("../docs/operations/shard-troubles.md");
     private static final List<String> KEYS = List.of("apple", "kiwi", "melon", "tomato");
     private static final List<String> LOST = List.of("n1", "n2");
 
@@ -50,8 +50,9 @@ class ShardRecoveryPageTest {
 
     /** Returns the blocks of commands, without the name of the program. */
     private static Queue<List<String>> blocks() throws IOException {
+        String page = Files.readString(PAGE);
         return new ArrayDeque<>(Pattern.compile("(?s)```sh\n(.*?)```")
-                .matcher(Files.readString(PAGE))
+                .matcher(page.substring(page.indexOf("\n## Recover a lost majority\n")))
                 .results()
                 .map(block -> block.group(1)
                         .lines()

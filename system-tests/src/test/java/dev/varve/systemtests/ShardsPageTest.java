@@ -33,7 +33,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Runs every line of shards.md and growing.md in docs/operations. The nodes are processes, and the other commands run
+ * Runs every line of shards.md, and the backups of restore-shards.md. The nodes are processes, and other commands run
  * in this one.
  */
 @Tag("proof")
@@ -42,7 +42,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 class ShardsPageTest {
 
     private static final Path PAGE = Path.of("../docs/operations/shards.md");
-    private static final Path GROWING = Path.of("../docs/operations/growing.md");
+    private static final Path BACKUPS = Path.of("../docs/operations/restore-shards.md");
     private static final List<String> JVM = List.of("-Xmx160m", "-XX:TieredStopAtLevel=1");
     private static final List<String> KEYS = List.of("apple", "kiwi", "melon", "orange", "plum", "tomato");
 
@@ -63,13 +63,13 @@ class ShardsPageTest {
         }
     }
 
-    /** Returns the commands of a page, without the name of the program. */
-    private List<String> lines(Path page) throws IOException {
+    /** Returns the commands of a page from one heading to another, without the name of the program. */
+    private List<String> lines(Path page, String from, String to) throws IOException {
+        String text = Files.readString(page);
         return Pattern.compile("(?s)```sh\n(.*?)```")
-                .matcher(Files.readString(page))
+                .matcher(text.substring(text.indexOf("\n## " + from + "\n"), text.indexOf("\n## " + to + "\n")))
                 .results()
                 .flatMap(block -> block.group(1).lines())
-                .filter(line -> !line.startsWith("mvn "))
                 .map(line -> line.replaceFirst("^varve ", "")
                         .replaceFirst(" +#.*", "")
                         .replace("/mnt/backup", path("backup"))
@@ -128,7 +128,7 @@ class ShardsPageTest {
 
     @Test
     void aTrialHasFourShardsOnFiveNodesKeepsThemAndDrainsANode() throws Exception {
-        String line = lines(PAGE).getFirst();
+        String line = lines(PAGE, "Try them", "Enable shards").getFirst();
         List<String> shards =
                 start(line).lines().filter(each -> each.startsWith("shard ")).toList();
 
@@ -152,7 +152,7 @@ class ShardsPageTest {
     }
 
     private void runGrowing() throws IOException {
-        for (String line : lines(GROWING)) {
+        for (String line : lines(PAGE, "Keep keys together", "Limits")) {
             succeed(line);
             if (line.startsWith("cluster drain")) {
                 assertThat(succeed(line + " --stop")).contains("can get replicas again");
@@ -171,8 +171,9 @@ class ShardsPageTest {
         start("dev-cluster --nodes 4");
         KEYS.forEach(key -> succeed("put " + key + " " + key.repeat(200)));
 
-        List<String> lines = lines(PAGE);
-        for (String line : lines.subList(1, lines.size())) {
+        List<String> lines = new ArrayList<>(lines(PAGE, "Enable shards", "Keep keys together"));
+        lines.addAll(lines(BACKUPS, "Backups", "Somebody deleted the wrong prefix"));
+        for (String line : lines) {
             succeed(line.startsWith("shards move") ? withNodesOfThisCluster(line) : line);
         }
 

@@ -27,7 +27,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "Recovers a shard whose majority is lost for good, from one of its replicas.",
             "That replica becomes the only voter, and writes that it lacks are lost. The command says what can be lost,"
-                    + " and asks before it changes anything. Read docs/operations/shard-recovery.md first.",
+                    + " and asks before it changes anything. Read docs/operations/shard-troubles.md first.",
             "-o json prints the recovery. With --all it prints the recoveries, and the shards without a leader."
         })
 final class RecoverCommand implements Callable<Integer> {

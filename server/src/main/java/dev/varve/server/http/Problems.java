@@ -188,8 +188,7 @@ final class Problems {
                 new Problem(
                         ErrorCode.NOT_READY,
                         sentence(failure),
-                        "Run the same version of Varve on all nodes, or a newer one; see \"Upgrade\" in"
-                                + " docs/operations/cluster.md.");
+                        "Run the same version of Varve on all nodes, or a newer one; see docs/operations/upgrade.md.");
             case DISK_FULL ->
                 new Problem(
                         ErrorCode.DISK_FULL,

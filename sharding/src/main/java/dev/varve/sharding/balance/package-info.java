@@ -1,5 +1,5 @@
 /**
- * Decides where replicas, leaders and votes belong: "Balancer" in {@code docs/architecture-shards.md}.
+ * Decides where replicas, leaders and votes belong: "Balancer" in {@code docs/architecture-placement.md}.
  *
  * <p>{@link dev.varve.sharding.balance.Balancer#plan} is a pure function from a
  * {@link dev.varve.sharding.balance.ClusterPicture} to a {@link dev.varve.sharding.balance.Plan}. It has the rules for

@@ -1,5 +1,5 @@
 /**
- * Enables, splits and moves shards: "Jobs" in {@code docs/architecture-shards.md}.
+ * Enables, splits and moves shards: "Jobs" in {@code docs/architecture-placement.md}.
  *
  * <p>{@link dev.varve.sharding.jobs.ShardAdmin} takes the {@code Request} of an operator on any node, and sends it to
  * the leader of the root. There {@code ShardJobs} writes a row for it, and carries it out step by step. It gets a

@@ -20,8 +20,21 @@ import org.junit.jupiter.api.Test;
 /**
  * A model of a cluster that grows from 60 to 100 nodes of 1 TiB in three zones. Evenly spread keys grow by 16 GiB a
  * day, and ascending keys expire after 30 days. A node restarts each day, and each week one is lost or drained. The
- * tests print the figures of docs/operations/growing.md with {@code -Dvarve.balancer.year=true}, which takes some
- * minutes. Otherwise 15 nodes run for two months.
+ * real balancer runs, but no server, and a move copies 32 MiB a second. The cluster exceeds the limit of 30 nodes on
+ * purpose: the model tests the balancer's rules, and says nothing about servers of that number.
+ *
+ * <p>With {@code -Dvarve.balancer.year=true} the tests take some minutes, and print these figures. Otherwise 15 nodes
+ * run for two months. New ascending keys all arrive on three nodes, so about each of their replicas is moved once.
+ *
+ * <pre>
+ * ascending keys a day                     10 GiB                 60 GiB
+ * the run ends                             after 365 days         on day 192, when empty shards stop the splits
+ * data at the end                          6.0 TiB                4.8 TiB
+ * shards, and empty ones among them        980, 401               1,548, 1,067
+ * moved by replace, drain and spread       2.6, 2.4, 19.5 TiB     1.7, 1.5, 41.8 TiB
+ * some shard lacks a replica               28 h (18 by restarts)  16 h (10 by restarts)
+ * the longest such time                    41 minutes             61 minutes
+ * </pre>
  */
 @Tag("proof")
 class BalancerYearTest {
