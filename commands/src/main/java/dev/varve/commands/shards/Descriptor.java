@@ -11,17 +11,28 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The keys of a shard, and where the others have gone. It is a row in the shard's own store, and authoritative for its
  * range: {@code docs/formats/shards.md}. A range only shrinks. Immutable.
  *
- * @param version grows by one with each split. Of two descriptors of a shard, the one with the higher version is newer
+ * @param version grows with each split or merge. Of two descriptors of a shard, the higher version is newer
  * @param parent the shard that this one was split from; {@link #NO_PARENT} for the root
  * @param children in the order of their splits
+ * @param mergedFrom the merge that has made this shard, or null
+ * @param mergedInto the merge that has retired this shard, or null. A retired shard has no keys, and never changes
  */
-public record Descriptor(int id, long version, KeyRange range, int parent, List<Child> children) {
+public record Descriptor(
+        int id,
+        long version,
+        KeyRange range,
+        int parent,
+        List<Child> children,
+        @Nullable Merge mergedFrom,
+        @Nullable Merge mergedInto) {
 
     /** The id of the root. Its range is empty once it has a row. */
     public static final int ROOT = 0;
@@ -53,6 +64,20 @@ public record Descriptor(int id, long version, KeyRange range, int parent, List<
 
     public Descriptor {
         children = List.copyOf(children);
+    }
+
+    /** Creates the descriptor of a shard that has no part in a merge. */
+    public Descriptor(int id, long version, KeyRange range, int parent, List<Child> children) {
+        this(id, version, range, parent, children, null, null);
+    }
+
+    public boolean isRetired() {
+        return mergedInto != null;
+    }
+
+    /** Returns the range, or that before the merge if the shard is retired. */
+    public KeyRange lastRange() {
+        return mergedInto == null ? range : mergedInto.formerRange(id);
     }
 
     /** Returns false for {@link #UNSHARDED}. */
@@ -104,7 +129,9 @@ public record Descriptor(int id, long version, KeyRange range, int parent, List<
 
     /** Returns the first descriptor of a child of this shard. */
     public Descriptor first(Child child) {
-        return new Descriptor(child.id, 1, child.range, id, List.of());
+        return mergedInto != null && mergedInto.merged() == child.id
+                ? mergedInto.first()
+                : new Descriptor(child.id, 1, child.range, id, List.of());
     }
 
     /**
@@ -128,7 +155,48 @@ public record Descriptor(int id, long version, KeyRange range, int parent, List<
         List<Child> more = new ArrayList<>(children);
         more.add(new Child(childId, new KeyRange(key, range.end()), members));
         KeyRange kept = key == null ? NO_KEYS : range.before(key);
-        return new Descriptor(id, version + 1, kept, parent, more);
+        return new Descriptor(id, version + 1, kept, parent, more, mergedFrom, null);
+    }
+
+    /**
+     * Returns the merge in which this shard is the target.
+     *
+     * @throws StoreException of kind {@code INVALID_ARGUMENT} if the two shards cannot be merged
+     */
+    public Merge mergeWith(Descriptor source, int merged) {
+        if (!isSharded() || !Merge.areNeighbours(range, source.range)) {
+            throw new StoreException(
+                    StoreException.Kind.INVALID_ARGUMENT,
+                    "the shards " + id + " and " + source.id + " are not neighbours; `varve shards list` shows their"
+                            + " ranges");
+        } else if (merged <= Math.max(id, source.id)) {
+            throw new StoreException(
+                    StoreException.Kind.INVALID_ARGUMENT,
+                    "the shards " + id + " and " + source.id + " cannot be merged into the older shard " + merged);
+        }
+        return new Merge(merged, id, range, source.id, source.range, 0);
+    }
+
+    /**
+     * Returns the descriptor of this target after its merge. The merged shard is the last child of the result.
+     *
+     * @param members the first members of the merged shard
+     */
+    public Descriptor retiredAsTarget(Merge merge, List<String> members) {
+        List<Child> more = new ArrayList<>(children);
+        more.add(new Child(merge.merged(), merge.range(), members));
+        return new Descriptor(id, version + 1, NO_KEYS, parent, more, mergedFrom, merge.at(0));
+    }
+
+    /** Returns the descriptor of this source after a merge. */
+    public Descriptor retiredAsSource(Merge merge) {
+        return new Descriptor(id, version + 1, NO_KEYS, parent, children, mergedFrom, merge);
+    }
+
+    /** Returns the descriptor of this retired source with the revision of its merge. */
+    public Descriptor finishedAt(long revision) {
+        Merge merge = Objects.requireNonNull(mergedInto).at(revision);
+        return new Descriptor(id, version, range, parent, children, mergedFrom, merge);
     }
 
     /** Returns the newer one of two descriptors of a shard. */
@@ -151,11 +219,15 @@ public record Descriptor(int id, long version, KeyRange range, int parent, List<
 
     /** Returns the value of the row. Messages carry the same bytes. */
     public byte[] encode() {
-        RowWriter out = new RowWriter().i32(id).i64(version).range(range).i32(parent);
+        boolean merges = mergedFrom != null || mergedInto != null;
+        RowWriter out = new RowWriter(merges).i32(id).i64(version).range(range).i32(parent);
         out.list(children, child -> {
             out.i32(child.id).range(child.range);
             out.list(child.members, member -> out.bytes(member.getBytes(UTF_8)));
         });
+        if (merges) {
+            out.optional(mergedFrom, merge -> merge.write(out)).optional(mergedInto, merge -> merge.write(out));
+        }
         return out.finish();
     }
 
@@ -165,10 +237,13 @@ public record Descriptor(int id, long version, KeyRange range, int parent, List<
      * @throws StoreException of kind {@code CORRUPTION} if the bytes are no descriptor
      */
     public static Descriptor decode(byte[] value) {
-        return RowReader.decode(
-                "the descriptor of a shard",
-                ByteBuffer.wrap(value),
-                in -> new Descriptor(in.i32(), in.i64(), in.range(), in.i32(), in.list(() -> child(in))));
+        return RowReader.decodeWithMerges("the descriptor of a shard", ByteBuffer.wrap(value), Descriptor::read);
+    }
+
+    private static Descriptor read(RowReader in) {
+        Supplier<@Nullable Merge> merge = () -> in.hasMerges() && in.u8() != 0 ? Merge.read(in) : null;
+        return new Descriptor(
+                in.i32(), in.i64(), in.range(), in.i32(), in.list(() -> child(in)), merge.get(), merge.get());
     }
 
     private static Child child(RowReader in) {

@@ -129,6 +129,9 @@ public final class PreparedKeys {
     /** The memory of the open rows. Written under the lock. */
     private volatile long openBytes;
 
+    /** The open row that freezes the source of a merge, or null. Written under the lock. */
+    private volatile @Nullable Row freeze;
+
     public PreparedKeys(LongSupplier ticker) {
         this.ticker = ticker;
     }
@@ -196,6 +199,15 @@ public final class PreparedKeys {
         waiters.remove(waiter);
     }
 
+    /**
+     * Returns the descriptor with which this source of a merge will retire, or null if it is not frozen. The revision
+     * of a frozen source can pass that of its merge, so nobody may rely on it. Takes no lock.
+     */
+    public @Nullable Descriptor frozen() {
+        Row row = freeze;
+        return row == null ? null : row.locks.retired();
+    }
+
     /** Returns the memory of the keys in prepared rows. Takes no lock. */
     long sizeBytes() {
         return openBytes;
@@ -221,9 +233,13 @@ public final class PreparedKeys {
     /** Enters a row that the store has. */
     public synchronized void add(PreparedRow locks) {
         Row row = new Row(
-                new PreparedRow(locks.attempt(), locks.keys(), locks.ranges(), Slice.EMPTY), ticker.getAsLong());
+                new PreparedRow(locks.attempt(), locks.keys(), locks.ranges(), Slice.EMPTY, locks.retired()),
+                ticker.getAsLong());
         if (open.putIfAbsent(locks.attempt(), row) == null) { // An entry may be applied again.
             clearSince = OPEN;
+            if (locks.retired() != null) {
+                freeze = row;
+            }
             count(memoryOf(row));
             locks.keys().forEach(key -> byKey.put(key, row));
             if (!locks.ranges().isEmpty()) {
@@ -291,6 +307,9 @@ public final class PreparedKeys {
         for (Row row : finishing) {
             if (open.remove(row.locks.attempt(), row)) {
                 row.finished = revision;
+                if (row.equals(freeze)) {
+                    freeze = null;
+                }
                 count(-memoryOf(row));
                 finished.add(row);
                 finishedBytes += row.sizeBytes();

@@ -14,9 +14,11 @@ import org.jspecify.annotations.Nullable;
 final class RowReader {
 
     private final ByteBuffer in;
+    private final int format;
 
     private RowReader(ByteBuffer in) {
         this.in = in;
+        this.format = u8();
     }
 
     /**
@@ -26,9 +28,18 @@ final class RowReader {
      * @throws StoreException of kind {@code CORRUPTION} if the bytes are no such value
      */
     static <T> T decode(String what, ByteBuffer value, Function<RowReader, T> fields) {
+        return decode(what, value, RowWriter.FORMAT, fields);
+    }
+
+    /** Decodes a value that may also have the format with merges. */
+    static <T> T decodeWithMerges(String what, ByteBuffer value, Function<RowReader, T> fields) {
+        return decode(what, value, RowWriter.FORMAT_WITH_MERGES, fields);
+    }
+
+    private static <T> T decode(String what, ByteBuffer value, int formatMax, Function<RowReader, T> fields) {
         try {
             RowReader reader = new RowReader(value);
-            if (reader.u8() != RowWriter.FORMAT) {
+            if (reader.format < RowWriter.FORMAT || reader.format > formatMax) {
                 throw new IllegalArgumentException("its format is unknown");
             }
             return fields.apply(reader);
@@ -36,6 +47,10 @@ final class RowReader {
             String reason = e.getMessage() == null ? "it ends early" : e.getMessage();
             throw new StoreException(StoreException.Kind.CORRUPTION, "cannot decode " + what + ": " + reason, e);
         }
+    }
+
+    boolean hasMerges() {
+        return format == RowWriter.FORMAT_WITH_MERGES;
     }
 
     int u8() {

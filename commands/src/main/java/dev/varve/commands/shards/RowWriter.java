@@ -12,10 +12,17 @@ final class RowWriter {
     /** The first byte of each value. */
     static final int FORMAT = 1;
 
+    /** The first byte of a descriptor or prepared row that names a merge. It needs level 9. */
+    static final int FORMAT_WITH_MERGES = 2;
+
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
 
     RowWriter() {
-        u8(FORMAT);
+        this(false);
+    }
+
+    RowWriter(boolean hasMerges) {
+        u8(hasMerges ? FORMAT_WITH_MERGES : FORMAT);
     }
 
     RowWriter u8(int value) {
@@ -48,6 +55,14 @@ final class RowWriter {
     <T> RowWriter list(List<T> elements, Consumer<T> writer) {
         i32(elements.size());
         elements.forEach(writer);
+        return this;
+    }
+
+    <T> RowWriter optional(@Nullable T element, Consumer<T> writer) {
+        u8(element == null ? 0 : 1);
+        if (element != null) {
+            writer.accept(element);
+        }
         return this;
     }
 

@@ -35,6 +35,7 @@ public final class ShardView {
     private final HeapBudget heap;
     private final @Nullable RecentWrites recentWrites;
     private volatile Descriptor descriptor = Descriptor.UNSHARDED;
+    private volatile @Nullable Intake intake;
     private volatile @Nullable StoreException trouble;
 
     /** Used by the thread that applies entries. */
@@ -81,6 +82,30 @@ public final class ShardView {
         }
     }
 
+    /** Returns the intake row as of now, which may be closed; or null. */
+    public @Nullable Intake intake() {
+        return intake;
+    }
+
+    /**
+     * Returns the revision of a merge that the descriptor names. May wait for the disk.
+     *
+     * @return 0 if this replica has not applied its part of the merge
+     */
+    public long mergeRevision(Merge merge) {
+        if (state.shard() == merge.source()) {
+            Merge own = descriptor().mergedInto();
+            return own == null ? 0 : own.revision();
+        }
+        int other = state.shard() == merge.target() ? merge.merged() : merge.target();
+        try {
+            StateMachine.Found row = state.get(Frames.SYSTEM, Descriptor.key(other), Long.MAX_VALUE, false);
+            return row == null ? 0 : row.revision();
+        } catch (IOException e) {
+            throw unreadable(e);
+        }
+    }
+
     public PreparedKeys prepared() {
         return prepared;
     }
@@ -119,6 +144,8 @@ public final class ShardView {
                 true,
                 revision)) {
             descriptor = descriptorAt(revision);
+            StateMachine.Found intakeRow = state.get(Frames.SYSTEM, Intake.key(), revision, false);
+            intake = intakeRow == null ? null : Intake.decode(intakeRow.value());
             for (RangeItem row = rows.next(); row != null; row = rows.next()) {
                 prepared.add(PreparedRow.decodeLocks(row.key(), ByteBuffer.wrap(row.value())));
             }
@@ -157,6 +184,12 @@ public final class ShardView {
                     && Arrays.equals(frame.key(), descriptorKey)) {
                 try {
                     descriptor = Descriptor.decode(frame.value());
+                } catch (StoreException e) {
+                    fail(e);
+                }
+            } else if (Intake.concerns(frame)) {
+                try {
+                    intake = Intake.isPut(frame) ? Intake.decode(frame.value()) : null;
                 } catch (StoreException e) {
                     fail(e);
                 }
