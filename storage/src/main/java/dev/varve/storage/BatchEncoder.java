@@ -72,7 +72,8 @@ final class BatchEncoder {
                             put.key(),
                             put.value(),
                             put.deadlineMicros(),
-                            CollectionChanges.marks(batch, index));
+                            CollectionChanges.marks(batch, index),
+                            CollectionChanges.origin(batch, index));
                 case Mutation.Delete delete -> frames.delete(delete.key(), 0, listsEvents);
                 case Mutation.DeleteRange delete -> add(frames, first, delete.range());
             }

@@ -15,8 +15,9 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The part of a {@link WriteBatch} that only the server writes: heads and rows of collections, messages, and indexed
- * deadlines. If several changes concern a row, the last one counts. Arrays are not copied. Not thread-safe.
+ * The part of a {@link WriteBatch} that only the server writes: heads and rows of collections, messages, indexed
+ * deadlines, and origins. If several changes concern a row, the last one counts. Arrays are not copied. Not
+ * thread-safe.
  *
  * @hidden
  */
@@ -25,11 +26,15 @@ public final class CollectionChanges {
 
     private static final int FRAME_KEY_BYTES_MAX = 0xffff;
     private static final byte[] NOTHING = {};
+    private static final long[] NO_ORIGINS = {};
 
     private final WriteBatch batch;
 
     /** The {@link Frames#MARKS} of the first mutations of the batch. The others have none. */
     private byte[] marks = NOTHING;
+
+    /** The origins of the first mutations of the batch, or 0. */
+    private long[] origins = NO_ORIGINS;
 
     private final NavigableMap<byte[], Frame> rows = new TreeMap<>(Arrays::compareUnsigned);
 
@@ -47,12 +52,25 @@ public final class CollectionChanges {
     /** The size of the frames that the server adds to a write in parts; negative if the write is one record. */
     private long bytesBesideParts = -1;
 
-    private record Frame(byte kind, int keyspace, byte[] key, byte[] value) {
+    private sealed interface Frame {
 
-        long sizeBytes() {
-            return (long) StoreOptions.CHANGE_BYTES + key.length + value.length;
+        byte kind();
+
+        int keyspace();
+
+        byte[] key();
+
+        byte[] value();
+
+        default long sizeBytes() {
+            return (long) StoreOptions.CHANGE_BYTES + key().length + value().length;
         }
     }
+
+    private record Plain(byte kind, int keyspace, byte[] key, byte[] value) implements Frame {}
+
+    /** The put of a row with an origin. It is a type of its own, so that other rows take no memory for the origin. */
+    private record Copy(byte kind, int keyspace, byte[] key, byte[] value, long origin) implements Frame {}
 
     private CollectionChanges(WriteBatch batch) {
         this.batch = batch;
@@ -90,6 +108,11 @@ public final class CollectionChanges {
         return changes == null || index >= changes.marks.length ? 0 : changes.marks[index];
     }
 
+    static long origin(WriteBatch batch, int index) {
+        CollectionChanges changes = batch.collections();
+        return changes == null || index >= changes.origins.length ? 0 : changes.origins[index];
+    }
+
     private void add(Mutation put, int mark) {
         int index = batch.size();
         if (index >= marks.length) {
@@ -124,20 +147,49 @@ public final class CollectionChanges {
         add(put, Frames.ATTRIBUTES);
     }
 
+    /**
+     * Adds the put of a string or head that another shard has. The store must have the level for origins.
+     *
+     * @param deadlineMicros 0 for none
+     * @param marks its {@link Frames#MARKS}
+     * @param origin the revision that the other shard reports for it: see {@link Frames#ORIGIN}
+     */
+    public void putCopy(byte[] key, byte[] value, long deadlineMicros, int marks, long origin) {
+        int index = batch.size();
+        switch (marks) {
+            case Frames.ATTRIBUTES -> putHead(key, value, deadlineMicros);
+            case Frames.INDEXED -> putIndexed(key, value, deadlineMicros);
+            case 0 ->
+                batch.add(
+                        deadlineMicros == 0
+                                ? new Mutation.Put(key, value)
+                                : new Mutation.PutUntil(key, value, deadlineMicros));
+            default -> throw new IllegalArgumentException("no put has the marks " + marks);
+        }
+        if (index >= origins.length) {
+            origins = Arrays.copyOf(origins, 2 * index + 8);
+        }
+        origins[index] = origin;
+    }
+
+    /** Sets a row that another shard has: see {@link #putCopy}. */
+    public void putRow(byte[] rowKey, byte[] value, long origin) {
+        changeRow(new Copy(FrameKind.PUT, Frames.ROWS, rowKey, value, origin));
+    }
+
     /** Sets a row. Its key starts with the {@linkplain RowKeys#prefix prefix} of its collection. */
     public void putRow(byte[] rowKey, byte[] value) {
-        changeRow(FrameKind.PUT, rowKey, value);
+        changeRow(new Plain(FrameKind.PUT, Frames.ROWS, rowKey, value));
     }
 
     /** Deletes a row, whether it exists or not. */
     public void deleteRow(byte[] rowKey) {
-        changeRow(FrameKind.DELETE, rowKey, NOTHING);
+        changeRow(new Plain(FrameKind.DELETE, Frames.ROWS, rowKey, NOTHING));
     }
 
-    private void changeRow(byte kind, byte[] rowKey, byte[] value) {
-        limit("the key of a row", rowKey, FRAME_KEY_BYTES_MAX);
-        Frame frame = new Frame(kind, Frames.ROWS, rowKey, value);
-        Frame former = rows.put(rowKey, frame);
+    private void changeRow(Frame frame) {
+        limit("the key of a row", frame.key(), FRAME_KEY_BYTES_MAX);
+        Frame former = rows.put(frame.key(), frame);
         sizeBytes += frame.sizeBytes() - (former == null ? 0 : former.sizeBytes());
     }
 
@@ -146,20 +198,20 @@ public final class CollectionChanges {
         limit("a bound of rows", from, FRAME_KEY_BYTES_MAX);
         if (Arrays.compareUnsigned(from, to) < 0) {
             forget(rows.subMap(from, to));
-            add(new Frame(FrameKind.RANGE_DELETE, Frames.ROWS, from, to));
+            add(new Plain(FrameKind.RANGE_DELETE, Frames.ROWS, from, to));
         }
     }
 
     /** Adds a message. The messages of a write keep their order. */
     public void publish(byte[] channel, byte[] message, boolean sharded) {
         limit("the name of the channel", channel, FRAME_KEY_BYTES_MAX);
-        add(new Frame(FrameKind.MESSAGE, sharded ? Frames.SHARDED_CHANNELS : Frames.CHANNELS, channel, message));
+        add(new Plain(FrameKind.MESSAGE, sharded ? Frames.SHARDED_CHANNELS : Frames.CHANNELS, channel, message));
     }
 
     /** Adds a keyspace event, in order with the messages. It does not count against the limit for a batch. */
     public void emit(byte[] key, byte[] event) {
         limit("the key", key, FRAME_KEY_BYTES_MAX);
-        Frame frame = new Frame(FrameKind.MESSAGE, Frames.EVENTS, key, event);
+        Frame frame = new Plain(FrameKind.MESSAGE, Frames.EVENTS, key, event);
         others.add(frame);
         events++;
         eventBytes += frame.sizeBytes();
@@ -271,17 +323,21 @@ public final class CollectionChanges {
     }
 
     boolean putsOrPublishes() {
-        return rows.values().stream().anyMatch(frame -> frame.kind == FrameKind.PUT)
-                || others.stream().anyMatch(frame -> FrameKind.addsData(frame.kind, frame.keyspace));
+        return rows.values().stream().anyMatch(frame -> frame.kind() == FrameKind.PUT)
+                || others.stream().anyMatch(frame -> FrameKind.addsData(frame.kind(), frame.keyspace()));
     }
 
     /** Adds the frames of rows and messages to a client write. */
     void addTo(FrameEncoder frames) {
         for (Frame frame : others) {
-            frames.add(frame.kind, frames.frames() == 0, frame.keyspace, frame.key, frame.value);
+            frames.add(frame.kind(), frames.frames() == 0, frame.keyspace(), frame.key(), frame.value());
         }
         for (Frame frame : rows.values()) {
-            frames.add(frame.kind, frames.frames() == 0, frame.keyspace, frame.key, frame.value);
+            if (frame instanceof Copy copy) {
+                frames.put(frames.frames() == 0, copy.keyspace, copy.key, copy.value, 0, 0, copy.origin);
+            } else {
+                frames.add(frame.kind(), frames.frames() == 0, frame.keyspace(), frame.key(), frame.value());
+            }
         }
         if (shrinks) {
             frames.markShrinking();

@@ -81,7 +81,7 @@ final class StoreCursor implements StoredCursor {
 
     @Override
     public long revision() {
-        return current().revision();
+        return current().entry().reportedRevision();
     }
 
     @Override

@@ -144,7 +144,7 @@ public final class StoreReader {
         return entry == null
                 ? null
                 : new Stored(
-                        entry.revision(),
+                        entry.reportedRevision(),
                         entry.deadlineMicros(),
                         entry.attributes(),
                         entry.valueLength(),
@@ -218,7 +218,7 @@ public final class StoreReader {
         if (entry == null) {
             return KeyVersion.ABSENT;
         }
-        return entry.isCold() ? null : new KeyVersion(entry.revision(), entry.deadlineMicros());
+        return entry.isCold() ? null : new KeyVersion(entry.reportedRevision(), entry.deadlineMicros());
     }
 
     /** The length in bytes of the value of a key, or 0 if there is no such key. */

@@ -256,6 +256,20 @@ class GoldenFormatTest {
         GoldenFile.compare("format-table-indexed.txt", tableDump(name));
     }
 
+    @Test
+    void aTableWithOrigins() throws IOException {
+        FileName name = new FileName(FileKind.TABLE, FileName.id(ORIGIN, 3));
+        try (Log log = openLog();
+                StoreFile file = files.create(DIRECTORY.resolve(name.toString()))) {
+            TableWriter writer = new TableWriter(file, STORE, name.id(), log.segments(), Codec.LZ4);
+            add(writer, "apple", new IndexEntry(EntryKind.INLINE, 3, 0, 3, 7, bytes("red"), 0, 0, 0x0a0b));
+            long position = LogPosition.of(0, 64);
+            add(writer, "pear", new IndexEntry(EntryKind.POINTER, 4, position, 300, 7, null, TIME_MICROS, 0, 0x0c0d));
+            writer.finish();
+        }
+        GoldenFile.compare("format-table-origins.txt", tableDump(name));
+    }
+
     private String tableDump(FileName name) throws IOException {
         byte[] bytes = file(name);
         int end = bytes.length - TableFooter.BYTES;
@@ -295,6 +309,14 @@ class GoldenFormatTest {
                 .add(FrameKind.PUT, true, Frames.USER, bytes("apple"), bytes("red"), TIME_MICROS)
                 .add(FrameKind.PUT, false, Frames.USER, bytes("pear"), bytes("green ".repeat(20)), TIME_MICROS);
         GoldenFile.compare("format-values-deadlines.txt", valuesDump(frames));
+    }
+
+    @Test
+    void aValueSegmentWithOrigins() throws IOException {
+        FrameEncoder frames = new FrameEncoder(64)
+                .put(true, Frames.USER, bytes("apple"), bytes("red"), 0, 0, 0x0a0b)
+                .put(false, Frames.USER, bytes("pear"), bytes("green ".repeat(20)), TIME_MICROS, 0, 0x0c0d);
+        GoldenFile.compare("format-values-origins.txt", valuesDump(frames));
     }
 
     private String valuesDump(FrameEncoder values) throws IOException {

@@ -33,7 +33,7 @@ class MemtableRaceTest {
     private static final int ENTRIES = 400_000;
 
     private static void add(Memtable memtable, byte[] key, long revision) {
-        assertThat(memtable.add(key, key.length, EntryKind.TOMBSTONE, revision, 0, 0, 0, null, 0, 0, 0))
+        assertThat(memtable.add(key, key.length, EntryKind.TOMBSTONE, revision, 0, 0, 0, null, 0, 0, 0, 0))
                 .isTrue();
     }
 

@@ -303,7 +303,8 @@ class RepairTest {
             List<Row> rows = new ArrayList<>();
             for (Row row : honest.rows(start, end)) {
                 byte[] value = Arrays.copyOf(row.value(), row.value().length + 1);
-                rows.add(new Row(row.indexKey(), row.revision(), row.checksum(), value, row.deadlineMicros()));
+                rows.add(new Row(
+                        row.indexKey(), row.revision(), row.checksum(), value, row.deadlineMicros(), row.origin()));
             }
             return rows;
         }

@@ -53,7 +53,8 @@ final class ReplicaOfTest implements RepairSource {
                 item.revision(),
                 item.entry().checksum(),
                 item.value(),
-                item.entry().deadlineMicros());
+                item.entry().deadlineMicros(),
+                item.entry().origin());
     }
 
     @Override

@@ -9,6 +9,7 @@ import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RowKeys;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -19,7 +20,7 @@ import java.util.TreeMap;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/** Draws writes of strings, heads, rows and messages, and knows what a store must hold after each of them. */
+/** Draws writes of strings, heads, rows, copies and messages, and knows what a store must hold after each. */
 final class RowsModel {
 
     private static final byte[] BEYOND_ROWS = filled(1_000);
@@ -91,7 +92,9 @@ final class RowsModel {
         byte[] value = generator.value();
         byte[] row = rowKey(key);
         int dice = random.nextInt(100);
-        if (dice < 45) {
+        if (dice < 20) {
+            copy(changes, state, key, row, value);
+        } else if (dice < 45) {
             changes.putRow(row, value);
             state.rows.put(row, new Value(value, revision(), 0, false));
         } else if (dice < 60) {
@@ -122,6 +125,20 @@ final class RowsModel {
             changes.publish(channel, value, sharded);
             state.messages.add(message(channel, sharded, value));
         }
+    }
+
+    /** Puts a string, head or row with an origin, which lies below or far above the real revisions. */
+    private void copy(CollectionChanges changes, State state, byte[] key, byte[] row, byte[] value) {
+        long origin = 1 + random.nextLong(random.nextBoolean() ? revision() : Long.MAX_VALUE);
+        if (random.nextInt(3) == 0) {
+            changes.putRow(row, value, origin);
+            state.rows.put(row, new Value(value, origin, 0, false));
+            return;
+        }
+        int marks = List.of(0, Frames.ATTRIBUTES, Frames.INDEXED).get(random.nextInt(3));
+        long deadline = marks == Frames.INDEXED || random.nextBoolean() ? generator.deadlineMicros() : 0;
+        changes.putCopy(key, value, deadline, marks, origin);
+        state.keys.put(key, new Value(value, origin, deadline, marks == Frames.ATTRIBUTES));
     }
 
     private byte[] rowKey(byte[] key) {

@@ -21,7 +21,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.Test;
 
-/** Heads, rows and messages against their model: through merges, collection, power cuts, copies and repair. */
+/** Heads, rows, origins and messages against their model: through merges, collection, power cuts, copies and repair. */
 class RowsModelTest {
 
     private static final int LIVES = 4;

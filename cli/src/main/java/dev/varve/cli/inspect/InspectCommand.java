@@ -236,7 +236,7 @@ public final class InspectCommand implements Callable<Integer> {
                     key(IndexKey.of(frame.keyspace(), frame.key())),
                     frame.originalLength(),
                     frame.codec() == Frames.NO_CODEC ? "" : ", compressed to " + frame.valueLength(),
-                    marks(frame.marks(), frame.deadlineMicros())));
+                    marks(frame.marks(), frame.deadlineMicros(), frame.origin())));
         }
     }
 
@@ -265,7 +265,7 @@ public final class InspectCommand implements Callable<Integer> {
                     "into shard " + SplitMark.decode(frame.value()).child();
                 default ->
                     key(IndexKey.of(frame.keyspace(), frame.key())) + ", " + frame.valueLength() + " bytes"
-                            + marks(frame.marks(), frame.deadlineMicros());
+                            + marks(frame.marks(), frame.deadlineMicros(), frame.origin());
             };
             console.println(
                     String.format(Locale.ROOT, "            %s %-6s %s", frame.first() ? "+" : " ", kind, what));
@@ -325,7 +325,7 @@ public final class InspectCommand implements Callable<Integer> {
                         case EntryKind.INLINE -> entry.valueLength() + " bytes, inline";
                         default -> "deleted";
                     },
-                    marks(entry.marks(), entry.deadlineMicros())));
+                    marks(entry.marks(), entry.deadlineMicros(), entry.origin())));
             return ++shown[0] < limit;
         });
     }
@@ -368,10 +368,11 @@ public final class InspectCommand implements Callable<Integer> {
                         + HexFormat.of().formatHex(rowKey, prefix, rowKey.length);
     }
 
-    private static String marks(int marks, long deadlineMicros) {
+    private static String marks(int marks, long deadlineMicros, long origin) {
         return (marks == Frames.ATTRIBUTES ? ", head of a collection" : "")
                 + (deadlineMicros == 0 ? "" : ", deadline " + time(deadlineMicros))
-                + (marks == Frames.INDEXED ? " (indexed)" : "");
+                + (marks == Frames.INDEXED ? " (indexed)" : "")
+                + (origin == 0 ? "" : ", origin " + origin);
     }
 
     private static String time(long micros) {

@@ -46,6 +46,7 @@ final class TableScan {
      * @param storedLength its length there
      * @param deadlineMicros deadline of the key, or 0
      * @param marks see {@link Frames#MARKS}
+     * @param origin see {@link Frames#ORIGIN}; 0 if it has none
      */
     record Entry(
             byte[] indexKey,
@@ -58,7 +59,8 @@ final class TableScan {
             int codec,
             int storedLength,
             long deadlineMicros,
-            int marks) {
+            int marks,
+            long origin) {
 
         /** An entry whose value does not stand elsewhere. */
         Entry(
@@ -68,7 +70,8 @@ final class TableScan {
                 int valueLength,
                 int checksum,
                 long deadlineMicros,
-                int marks) {
+                int marks,
+                long origin) {
             this(
                     indexKey,
                     kind,
@@ -80,7 +83,8 @@ final class TableScan {
                     Frames.NO_CODEC,
                     valueLength,
                     deadlineMicros,
-                    marks);
+                    marks,
+                    origin);
         }
     }
 
@@ -255,6 +259,7 @@ final class TableScan {
             }
             long revision = VarInt.get(payload);
             long deadline = (flags & Frames.EXPIRES) == 0 ? 0 : payload.getLong();
+            long origin = (flags & Frames.ORIGIN) == 0 ? 0 : payload.getLong();
             int marks = flags & Frames.MARKS;
             return switch (kind) {
                 case EntryKind.POINTER -> {
@@ -275,13 +280,14 @@ final class TableScan {
                             codec,
                             stored,
                             deadline,
-                            marks);
+                            marks,
+                            origin);
                 }
                 case EntryKind.INLINE -> {
                     int checksum = payload.getInt();
-                    yield new Entry(key, kind, revision, payload.remaining(), checksum, deadline, marks);
+                    yield new Entry(key, kind, revision, payload.remaining(), checksum, deadline, marks, origin);
                 }
-                case EntryKind.TOMBSTONE -> new Entry(key, kind, revision, 0, 0, 0, 0);
+                case EntryKind.TOMBSTONE -> new Entry(key, kind, revision, 0, 0, 0, 0, 0);
                 default -> throw cursor.damagedEntry("its kind " + kind + " is unknown");
             };
         } catch (IllegalArgumentException | BufferUnderflowException e) {

@@ -386,7 +386,7 @@ final class Verification implements AutoCloseable {
             return; // A segment that could not be opened has been named once.
         }
         byte[] key = IndexKey.key(entry.indexKey(), entry.indexKey().length);
-        int flags = Frames.withDeadline(entry.codec(), entry.deadlineMicros());
+        int flags = Frames.withOrigin(Frames.withDeadline(entry.codec(), entry.deadlineMicros()), entry.origin());
         long length = (long) Frames.HEADER_BYTES + Frames.extraBytes(flags) + key.length + entry.storedLength();
         try {
             if (length > file.size()) {
@@ -399,6 +399,7 @@ final class Verification implements AutoCloseable {
                     || frame.codec() != entry.codec()
                     || frame.marks() != entry.marks()
                     || frame.deadlineMicros() != entry.deadlineMicros()
+                    || frame.origin() != entry.origin()
                     || logged(frame) != entry.checksum()) {
                 throw new CorruptionException(
                         segment.toString(), entry.offset(), "the value here is not the expected one");
@@ -420,7 +421,8 @@ final class Verification implements AutoCloseable {
                         frame.key(),
                         frame.originalValue(),
                         frame.deadlineMicros(),
-                        frame.marks())
+                        frame.marks(),
+                        frame.origin())
                 .payload()
                 .getInt(0);
     }

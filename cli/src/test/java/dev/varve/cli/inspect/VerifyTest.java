@@ -172,6 +172,28 @@ class VerifyTest {
     }
 
     @Test
+    void originsAreVerifiedAndShown() throws IOException {
+        try (Store store = Store.open(data, SMALL)) {
+            for (int i = 0; i < 2000; i++) {
+                byte[] value = new byte[1000];
+                random.nextBytes(value);
+                Arrays.fill(value, i % 2 == 0 ? 500 : 1000, 1000, (byte) 7);
+                byte[] key = ("key" + random.nextInt(300)).getBytes(UTF_8);
+                WriteBatch batch = new WriteBatch();
+                CollectionChanges.of(batch).putCopy(key, value, i % 3 == 0 ? 1_800_000_000_000_000L : 0, 0, 4711);
+                store.write(batch, Durability.ACCEPTED);
+            }
+            store.compact();
+        }
+        assertThat(shell.run("verify", data.toString())).as(shell.out()).isEqualTo(ExitCode.OK);
+        for (String suffix : List.of(".values", ".table")) {
+            assertThat(shell.run("inspect", files(suffix).getFirst().toString()))
+                    .isEqualTo(ExitCode.OK);
+            assertThat(shell.out()).contains(", origin 4711");
+        }
+    }
+
+    @Test
     void headsRowsAndMessagesAreVerifiedAndShown() throws IOException {
         try (Store store = Store.open(data, SMALL)) {
             for (int i = 0; i <= 2000; i++) {

@@ -63,7 +63,14 @@ public record Slice(byte[] frames, boolean shrinks) {
     public static void copy(FrameCursor frame, FrameEncoder write) {
         boolean first = write.frames() == 0;
         if (frame.kind() == FrameKind.PUT) {
-            write.put(first, frame.keyspace(), frame.key(), frame.value(), frame.deadlineMicros(), frame.marks());
+            write.put(
+                    first,
+                    frame.keyspace(),
+                    frame.key(),
+                    frame.value(),
+                    frame.deadlineMicros(),
+                    frame.marks(),
+                    frame.origin());
         } else {
             write.add(frame.kind(), first, frame.keyspace(), frame.key(), frame.value(), frame.deadlineMicros());
         }

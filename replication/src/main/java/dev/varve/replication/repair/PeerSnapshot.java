@@ -95,7 +95,8 @@ final class PeerSnapshot implements RepairSource {
                         in.i64(),
                         in.i32(),
                         in.longBytes(),
-                        kind == SharedSnapshots.EXPIRING_ROW ? in.i64() : 0));
+                        kind == SharedSnapshots.ROW ? 0 : in.i64(),
+                        kind == SharedSnapshots.COPIED_ROW ? in.i64() : 0));
             }
         } catch (IllegalArgumentException e) {
             throw new IOException("cannot decode the answer of '" + peer + "': " + e.getMessage(), e);

@@ -12,6 +12,7 @@ import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.KeyStretch;
 import dev.varve.storage.io.OwnedThread;
@@ -335,10 +336,12 @@ public final class ReplicaRepair {
                 return Lookup.ABSENT;
             }
             RepairSource.Row row = rows.getFirst();
-            if (row.verified().attributes()) {
+            IndexEntry entry = row.verified();
+            if (entry.attributes()) {
                 throw StoreException.wrongType("the key holds a collection, which has no single value");
             }
-            return new Lookup(Lookup.State.FOUND, new Entry(key, row.value(), row.revision()), row.deadlineMicros());
+            return new Lookup(
+                    Lookup.State.FOUND, new Entry(key, row.value(), entry.reportedRevision()), row.deadlineMicros());
         }
     }
 

@@ -40,6 +40,9 @@ public final class SharedSnapshots {
     /** Begins a row that ends with the deadline of its key. */
     static final int EXPIRING_ROW = 2;
 
+    /** Begins a row that ends with the deadline of its key or 0, and with its origin. */
+    static final int COPIED_ROW = 3;
+
     private static final int SNAPSHOTS_MAX = 16;
     private static final long LEASE_NANOS = TimeUnit.SECONDS.toNanos(30);
     private static final long SWEEP_MILLIS = 5_000;
@@ -200,13 +203,18 @@ public final class SharedSnapshots {
             for (RangeItem item = range.next(); item != null; item = range.next()) {
                 byte[] key = item.indexKey();
                 long deadline = item.entry().deadlineMicros();
-                out.u8(deadline == 0 ? ROW : EXPIRING_ROW)
+                long origin = item.entry().origin();
+                int kind = origin != 0 ? COPIED_ROW : deadline != 0 ? EXPIRING_ROW : ROW;
+                out.u8(kind)
                         .shortBytes(key)
                         .i64(item.revision())
                         .i32(item.entry().checksum())
                         .longBytes(item.value());
-                if (deadline != 0) {
+                if (kind != ROW) {
                     out.i64(deadline);
+                }
+                if (kind == COPIED_ROW) {
+                    out.i64(origin);
                 }
                 bytes += key.length + item.value().length;
                 if (bytes >= ROWS_BYTES) {

@@ -8,12 +8,15 @@ import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.Operation;
 import dev.varve.replication.messages.Commands;
 import dev.varve.replication.node.InProcessCluster;
+import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.node.ShardReplica;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyVersion;
 import dev.varve.storage.Lookup;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.format.Frames;
 import dev.varve.testkit.SimulatedDisk;
 import java.nio.file.Path;
 import java.util.List;
@@ -21,6 +24,7 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -123,6 +127,59 @@ class ReplicaRepairTest {
                     .hasSize(3)
                     .allSatisfy(node -> assertThat(node.entries()).isGreaterThanOrEqualTo(KEYS));
         }
+    }
+
+    @Test
+    void copiedValuesKeepTheirOriginsInARepair() throws Exception {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
+            String leader = cluster.awaitLeader(null);
+            ShardReplica leading = (ShardReplica) cluster.node(leader).replica();
+            for (int i = 0; i < KEYS; i++) {
+                copy(leading, i);
+            }
+            Replica hurt = cluster.node(cluster.other(leader)).replica();
+            long revision = leading.store().revision();
+            InProcessCluster.until("it has all copies", () -> hurt.store().revision() >= revision);
+            StoreException damage = new StoreException(StoreException.Kind.CORRUPTION, "it is damaged");
+            assertThat(Objects.requireNonNull(
+                                    hurt.readElsewhere(key(5), revision, damage).entry())
+                            .revision())
+                    .isEqualTo(copied(5).revision());
+            hurt.store().state().flush();
+            SimulatedDisk disk = cluster.disk(cluster.other(leader)).disk();
+            hurt.store().state().awaitMerged();
+            for (Path path : disk.paths()) {
+                if (path.toString().endsWith(".table")) {
+                    disk.flipBit(path, 8 * 100L);
+                }
+            }
+            awaitRepair(hurt.store());
+            assertHasRound(1, hurt.store());
+            for (int i = 0; i < KEYS; i++) {
+                assertThat(hurt.store().keyVersion(key(i))).isEqualTo(copied(i));
+            }
+            assertThat(compare(cluster.node(leader)).equal()).isTrue();
+        }
+    }
+
+    private static KeyVersion copied(int i) {
+        return new KeyVersion(1_000_000 + i, i % 5 == 0 ? Long.MAX_VALUE / 2 : 0);
+    }
+
+    private static void copy(ShardReplica leader, int i) throws Exception {
+        CompletableFuture<@Nullable StoreException> written = new CompletableFuture<>();
+        leader.writeRows(
+                leader.leadingTerm(),
+                frames -> frames.put(
+                        frames.frames() == 0,
+                        Frames.USER,
+                        key(i),
+                        value(i, 1),
+                        copied(i).deadlineMicros(),
+                        0,
+                        copied(i).revision()),
+                written::complete);
+        assertThat(written.get(60, TimeUnit.SECONDS)).isNull();
     }
 
     /** Also where nobody writes any more: the log goes on in another segment, and the damaged ones go. */

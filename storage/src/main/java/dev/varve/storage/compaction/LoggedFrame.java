@@ -38,7 +38,7 @@ public final class LoggedFrame {
         byte[] value = entry.value() == null ? new byte[0] : entry.value();
         for (boolean first : new boolean[] {true, false}) {
             FrameCursor frame = FrameCursor.trusted(new FrameEncoder(key.length + 64)
-                    .put(first, keyspace, key, value, entry.deadlineMicros(), entry.marks())
+                    .put(first, keyspace, key, value, entry.deadlineMicros(), entry.marks(), entry.origin())
                     .payload());
             if (frame.next() && frame.plainChecksum() == entry.checksum()) {
                 return frame;

@@ -244,6 +244,7 @@ final class ValueMover {
                 && frame.codec() == entry.codec()
                 && frame.marks() == entry.marks()
                 && frame.deadlineMicros() == entry.deadlineMicros()
+                && frame.origin() == entry.origin()
                 && frame.originalLength() == entry.valueLength()
                 && (frame.codec() != Frames.NO_CODEC || frame.plainChecksum() == entry.checksum());
     }

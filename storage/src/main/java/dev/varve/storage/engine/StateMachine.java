@@ -412,7 +412,7 @@ public final class StateMachine implements Closeable {
      * A value that was found.
      *
      * @param value the value
-     * @param revision the revision of the write that set it
+     * @param revision its {@linkplain IndexEntry#reportedRevision reported revision}
      * @param deadlineMicros the deadline of the key in microseconds of cluster time; 0 if it has none
      * @param attributes true if the value starts with attributes
      */
@@ -442,7 +442,7 @@ public final class StateMachine implements Closeable {
         byte[] value = entry.value();
         return value == null
                 ? Found.COLD
-                : new Found(value, entry.revision(), entry.deadlineMicros(), entry.attributes());
+                : new Found(value, entry.reportedRevision(), entry.deadlineMicros(), entry.attributes());
     }
 
     /**

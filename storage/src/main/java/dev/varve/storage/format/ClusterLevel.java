@@ -106,6 +106,9 @@ public final class ClusterLevel {
 
     /** The level that a version must be able to read to apply the current frame of a cursor. */
     public static int neededBy(FrameCursor frame) {
+        if (frame.hasOrigin()) {
+            return VERSION_0_5;
+        }
         if (FrameKind.isOfShards(frame.kind())) {
             return SHARDS;
         }

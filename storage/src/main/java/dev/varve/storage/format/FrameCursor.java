@@ -105,13 +105,16 @@ public final class FrameCursor {
         if (FrameKind.isUnsupported(kind())
                 || Frames.areUnsupported(flags(), supportedFlags)
                 || (expires && kind() != FrameKind.PUT && kind() != FrameKind.DELETE)
-                || (marks() != 0 && kind() != FrameKind.PUT)
+                || ((marks() != 0 || hasOrigin()) && kind() != FrameKind.PUT)
                 || (isIndexed() && keyspace() != Frames.USER)) {
             throw new UnsupportedVersionException(source() + " needs a newer Varve: the frame at offset " + (base + at)
                     + " has kind " + Byte.toUnsignedInt(kind()) + " and flags " + flags());
         }
         if (expires && deadlineMicros() <= 0) {
             throw new CorruptionException(source(), (long) base + at, "a frame has the deadline " + deadlineMicros());
+        }
+        if (hasOrigin() && origin() <= 0) {
+            throw new CorruptionException(source(), (long) base + at, "a frame has the origin " + origin());
         }
         if (FrameKind.isOfShards(kind()) && !isWellFormed()) {
             throw new CorruptionException(
@@ -231,6 +234,23 @@ public final class FrameCursor {
      */
     public long deadlineMicros() {
         return (flags() & Frames.EXPIRES) == 0 ? 0 : payload.getLong(at + Frames.HEADER_BYTES);
+    }
+
+    /** True if the frame has an {@linkplain Frames#ORIGIN origin}. */
+    public boolean hasOrigin() {
+        return (flags() & Frames.ORIGIN) != 0;
+    }
+
+    /** The {@linkplain Frames#ORIGIN origin}, or 0 if there is none. */
+    public long origin() {
+        return hasOrigin()
+                ? payload.getLong(at + Frames.HEADER_BYTES + Frames.extraBytes(flags() & Frames.EXPIRES))
+                : 0;
+    }
+
+    /** The revision that clients see for this put: its origin, or else the given revision of its write. */
+    public long reportedRevision(long revision) {
+        return hasOrigin() ? origin() : revision;
     }
 
     /** Offset of the key in the payload. */

@@ -59,7 +59,7 @@ public final class FrameEncoder {
      *     added
      */
     public FrameEncoder add(byte kind, boolean first, int keyspace, byte[] key, byte[] value, long deadlineMicros) {
-        return add(kind, first ? Frames.FIRST : 0, keyspace, key, value, deadlineMicros);
+        return add(kind, first ? Frames.FIRST : 0, keyspace, key, value, deadlineMicros, 0);
     }
 
     /** Adds the delete of a user's key. If the write lists its keyspace events, readers derive none from it. */
@@ -75,10 +75,17 @@ public final class FrameEncoder {
 
     /** Adds a put with any of the {@link Frames#MARKS}. */
     public FrameEncoder put(boolean first, int keyspace, byte[] key, byte[] value, long deadlineMicros, int marks) {
-        return add(FrameKind.PUT, first ? marks | Frames.FIRST : marks, keyspace, key, value, deadlineMicros);
+        return put(first, keyspace, key, value, deadlineMicros, marks, 0);
     }
 
-    private FrameEncoder add(byte kind, int marks, int keyspace, byte[] key, byte[] value, long deadlineMicros) {
+    /** Adds a put with an {@linkplain Frames#ORIGIN origin}, or without one if that is 0. */
+    public FrameEncoder put(
+            boolean first, int keyspace, byte[] key, byte[] value, long deadlineMicros, int marks, long origin) {
+        return add(FrameKind.PUT, first ? marks | Frames.FIRST : marks, keyspace, key, value, deadlineMicros, origin);
+    }
+
+    private FrameEncoder add(
+            byte kind, int marks, int keyspace, byte[] key, byte[] value, long deadlineMicros, long origin) {
         if (keyspace < 0 || keyspace > U16_MAX) {
             throw new IllegalArgumentException(
                     "a frame's keyspace is " + keyspace + ", 0 to " + U16_MAX + " are possible");
@@ -90,8 +97,11 @@ public final class FrameEncoder {
         if (deadlineMicros < 0) {
             throw new IllegalArgumentException("the deadline " + deadlineMicros + " is before 1970");
         }
+        if (origin < 0) {
+            throw new IllegalArgumentException("the origin " + origin + " is no revision");
+        }
         int at = bytes.position();
-        int flags = Frames.withDeadline(marks, deadlineMicros);
+        int flags = Frames.withOrigin(Frames.withDeadline(marks, deadlineMicros), origin);
         int length = Math.addExact(Frames.HEADER_BYTES + Frames.extraBytes(flags) + key.length, value.length);
         reserve(length);
         if (frames == offsets.length) {
@@ -108,6 +118,9 @@ public final class FrameEncoder {
                 .putInt(value.length);
         if (deadlineMicros != 0) {
             bytes.putLong(deadlineMicros);
+        }
+        if (origin != 0) {
+            bytes.putLong(origin);
         }
         bytes.put(key).put(value);
         bytes.putInt(at, Checksum.of(bytes, at + 4, length - 4));

@@ -10,12 +10,13 @@ import java.nio.ByteBuffer;
  *  0  u32  CRC32C of the rest of the frame; salted with segment id and offset on disk, plain elsewhere
  *  4  u8   kind: see {@link FrameKind}
  *  5  u8   flags: 1 first frame of a client write, 2 deadline present, 4 and 8 codec (0 none, 1 LZ4, 2 zstd),
- *              16 attributes present, 32 the deadline is indexed
+ *              16 attributes present, 32 the deadline is indexed, 64 origin present
  *  6  u16  keyspace: 0 user data, 1 system data, 2 rows, 3 and 4 channels, 5 events; the others are reserved
  *  8  u16  length of the key
  * 10  u32  length of the value as stored
  * 14 [u64] deadline in microseconds of cluster time, if flag 2: of a put, when the key ends; of a delete, the deadline
  *              at which the key has ended
+ *    [u64] origin, if flag 64
  *    [u32] length of the value before compression, if it is compressed
  *         key
  *         attributes, if flag 16; they count as part of the value's length
@@ -38,12 +39,17 @@ public final class Frames {
     public static final int INDEXED = 32;
     /** The flags of a put that its writer chooses, and that stay with the value wherever it is stored. */
     public static final int MARKS = ATTRIBUTES | INDEXED;
+    /**
+     * Flag of a put that was copied from another shard. Its <em>origin</em> is the revision that it had there. Clients
+     * see the origin as the revision of the value. It is greater than 0, and may exceed the real revision.
+     */
+    public static final int ORIGIN = 64;
     /** Position of the codec's lowest bit in the flags. */
     static final int CODEC_SHIFT = 2;
     /** The codec bits of a value that is not compressed. */
     public static final int NO_CODEC = 0;
     /** The flags that a frame of the log may have. A frame with another flag is refused. */
-    public static final int SUPPORTED_FLAGS = FIRST | EXPIRES | MARKS;
+    public static final int SUPPORTED_FLAGS = FIRST | EXPIRES | MARKS | ORIGIN;
     /** The flags that a frame of a value segment may have. */
     public static final int STORED_FLAGS = SUPPORTED_FLAGS | CODEC_MASK;
 
@@ -78,9 +84,14 @@ public final class Frames {
         return deadlineMicros == 0 ? flags : flags | EXPIRES;
     }
 
+    /** Adds {@link #ORIGIN} to flags if there is an origin, that is, if it is not 0. */
+    public static int withOrigin(int flags, long origin) {
+        return origin == 0 ? flags : flags | ORIGIN;
+    }
+
     /** Number of bytes between the fixed part and the key. */
     public static int extraBytes(int flags) {
-        return ((flags & EXPIRES) != 0 ? 8 : 0) + ((flags & CODEC_MASK) != 0 ? 4 : 0);
+        return ((flags & EXPIRES) != 0 ? 8 : 0) + ((flags & ORIGIN) != 0 ? 8 : 0) + ((flags & CODEC_MASK) != 0 ? 4 : 0);
     }
 
     /** True if the frame at {@code at} is the first of a client write. */

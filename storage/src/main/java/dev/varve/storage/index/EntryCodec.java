@@ -9,8 +9,10 @@ import java.nio.ByteBuffer;
  * Encodes and decodes the payload of an entry in a data block.
  *
  * <pre>
- * payload   := u8 kind, u8 flags, varint revision, until, rest
+ * payload   := u8 kind, u8 flags, varint revision, until, origin, rest
  * until     := u64 deadline, in microseconds of cluster time                                   if the flags contain 2
+ *            | nothing
+ * origin    := u64 origin                                                                      if the flags contain 64
  *            | nothing
  * rest      := varint segment, varint offset, varint value-length, u32 checksum, stored      kind 1, pointer
  *            | u32 checksum, value                                                           kind 2, inline
@@ -20,12 +22,12 @@ import java.nio.ByteBuffer;
  * </pre>
  *
  * <p>Flags have the same bits as in frames. A pointer has the codec of the stored value. Pointers and inline values may
- * have a deadline and marks. The segment is a number in the table's dictionary. The checksum
+ * have a deadline, marks and an origin. The segment is a number in the table's dictionary. The checksum
  * is the plain checksum of the frame as it was logged, before any compression.
  */
 final class EntryCodec {
 
-    static final int MAX_FIXED_BYTES = 2 + 10 + 8 + 5 + 5 + 5 + 4 + 5;
+    static final int MAX_FIXED_BYTES = 2 + 10 + 8 + 8 + 5 + 5 + 5 + 4 + 5;
 
     private EntryCodec() {}
 
@@ -35,6 +37,9 @@ final class EntryCodec {
         VarInt.put(target, entry.revision());
         if (entry.deadlineMicros() != 0) {
             target.putLong(entry.deadlineMicros());
+        }
+        if (entry.origin() != 0) {
+            target.putLong(entry.origin());
         }
         switch (entry.kind()) {
             case EntryKind.POINTER -> {
@@ -85,7 +90,8 @@ final class EntryCodec {
             throw new IllegalArgumentException("unknown flags");
         }
         long revision = VarInt.get(payload);
-        long deadline = deadline(payload, flags);
+        long deadline = (flags & Frames.EXPIRES) == 0 ? 0 : positive(payload, "deadline");
+        long origin = (flags & Frames.ORIGIN) == 0 ? 0 : positive(payload, "origin");
         int marks = flags & Frames.MARKS;
         return switch (kind) {
             case EntryKind.POINTER -> {
@@ -93,30 +99,28 @@ final class EntryCodec {
                 int offset = VarInt.getInt(payload, Integer.MAX_VALUE);
                 int length = VarInt.getInt(payload, Integer.MAX_VALUE);
                 int checksum = payload.getInt();
-                byte codec = (byte) (flags & Frames.CODEC_MASK);
+                int codec = flags & Frames.CODEC_MASK;
                 int stored = codec == Frames.NO_CODEC ? length : VarInt.getInt(payload, length);
                 long position = LogPosition.of(segments[segment], offset);
-                yield new IndexEntry(kind, revision, position, length, checksum, null, codec, stored, deadline, marks);
+                byte bits = (byte) (codec | marks);
+                yield new IndexEntry(kind, revision, position, length, checksum, null, bits, stored, deadline, origin);
             }
             case EntryKind.INLINE -> {
                 int checksum = payload.getInt();
                 byte[] value = new byte[payload.remaining()];
                 payload.get(value);
-                yield new IndexEntry(kind, revision, 0, value.length, checksum, value, deadline, marks);
+                yield new IndexEntry(kind, revision, 0, value.length, checksum, value, deadline, marks, origin);
             }
             case EntryKind.TOMBSTONE -> new IndexEntry(kind, revision, 0, 0, 0, null);
             default -> throw new IllegalArgumentException("unknown kind " + kind);
         };
     }
 
-    private static long deadline(ByteBuffer payload, int flags) {
-        if ((flags & Frames.EXPIRES) == 0) {
-            return 0;
+    private static long positive(ByteBuffer payload, String field) {
+        long number = payload.getLong();
+        if (number <= 0) {
+            throw new IllegalArgumentException("the " + field + " is " + number);
         }
-        long deadline = payload.getLong();
-        if (deadline <= 0) {
-            throw new IllegalArgumentException("the deadline is " + deadline);
-        }
-        return deadline;
+        return number;
     }
 }

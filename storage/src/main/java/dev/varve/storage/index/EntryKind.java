@@ -17,8 +17,8 @@ public final class EntryKind {
     /** The flags that an entry of this kind may have in a table: see {@link Frames}. */
     public static int flags(byte kind) {
         return switch (kind) {
-            case POINTER -> Frames.EXPIRES | Frames.MARKS | Frames.CODEC_MASK;
-            case INLINE -> Frames.EXPIRES | Frames.MARKS;
+            case POINTER -> Frames.EXPIRES | Frames.MARKS | Frames.ORIGIN | Frames.CODEC_MASK;
+            case INLINE -> Frames.EXPIRES | Frames.MARKS | Frames.ORIGIN;
             default -> 0;
         };
     }

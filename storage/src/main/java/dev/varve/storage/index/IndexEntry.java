@@ -12,10 +12,11 @@ import org.jspecify.annotations.Nullable;
  * @param valueLength length of the value in bytes
  * @param checksum the plain checksum of its frame as it was logged, equal on all replicas; 0 for a tombstone
  * @param value the value, if it is inline or has been read
- * @param codec the codec of the stored value: see {@link Frames}
+ * @param bits the codec of the stored value, and the {@link Frames#MARKS}. They share a byte, since each read allocates
+ *     an entry, which then takes 64 bytes
  * @param storedLength length of the stored value; equal to {@code valueLength} if it is not compressed
  * @param deadlineMicros the deadline of the key in microseconds of cluster time; 0 if it has none
- * @param marks see {@link Frames#MARKS}
+ * @param origin see {@link Frames#ORIGIN}; 0 if it has none
  */
 public record IndexEntry(
         byte kind,
@@ -24,10 +25,10 @@ public record IndexEntry(
         int valueLength,
         int checksum,
         byte @Nullable [] value,
-        byte codec,
+        byte bits,
         int storedLength,
         long deadlineMicros,
-        int marks) {
+        long origin) {
 
     /** The result of a lookup in memory that would have to read from the device. */
     public static final IndexEntry COLD = new IndexEntry((byte) 0, 0, 0, 0, 0, null);
@@ -35,6 +36,19 @@ public record IndexEntry(
     /** Creates an entry of a key without a deadline, whose value is not compressed. */
     public IndexEntry(byte kind, long revision, long position, int valueLength, int checksum, byte @Nullable [] value) {
         this(kind, revision, position, valueLength, checksum, value, 0, 0);
+    }
+
+    /** Creates an entry without an origin, whose value is not compressed. */
+    public IndexEntry(
+            byte kind,
+            long revision,
+            long position,
+            int valueLength,
+            int checksum,
+            byte @Nullable [] value,
+            long deadlineMicros,
+            int marks) {
+        this(kind, revision, position, valueLength, checksum, value, deadlineMicros, marks, 0);
     }
 
     /** Creates an entry whose value is not compressed. */
@@ -46,18 +60,9 @@ public record IndexEntry(
             int checksum,
             byte @Nullable [] value,
             long deadlineMicros,
-            int marks) {
-        this(
-                kind,
-                revision,
-                position,
-                valueLength,
-                checksum,
-                value,
-                (byte) Frames.NO_CODEC,
-                valueLength,
-                deadlineMicros,
-                marks);
+            int marks,
+            long origin) {
+        this(kind, revision, position, valueLength, checksum, value, (byte) marks, valueLength, deadlineMicros, origin);
     }
 
     /** This version of the key as a pointer to a frame at a new position. */
@@ -69,31 +74,46 @@ public record IndexEntry(
                 valueLength,
                 checksum,
                 null,
-                (byte) newCodec,
+                (byte) (newCodec | marks()),
                 newStoredLength,
                 deadlineMicros,
-                marks);
+                origin);
     }
 
     /** This entry with the value that it points to. */
     public IndexEntry withValue(byte[] read) {
         return new IndexEntry(
-                kind, revision, position, valueLength, checksum, read, codec, storedLength, deadlineMicros, marks);
+                kind, revision, position, valueLength, checksum, read, bits, storedLength, deadlineMicros, origin);
+    }
+
+    /** The revision that clients see: the origin if there is one. The index orders versions by the real revision. */
+    public long reportedRevision() {
+        return origin == 0 ? revision : origin;
+    }
+
+    /** The codec of the stored value: see {@link Frames}. */
+    public byte codec() {
+        return (byte) (bits & Frames.CODEC_MASK);
+    }
+
+    /** See {@link Frames#MARKS}. */
+    public int marks() {
+        return bits & Frames.MARKS;
     }
 
     /** True if the value starts with attributes. */
     public boolean attributes() {
-        return (marks & Frames.ATTRIBUTES) != 0;
+        return (bits & Frames.ATTRIBUTES) != 0;
     }
 
     /** True if the deadline is {@linkplain Frames#INDEXED indexed}. */
     public boolean isIndexed() {
-        return (marks & Frames.INDEXED) != 0;
+        return (bits & Frames.INDEXED) != 0;
     }
 
     /** The flags in the table, and of the frame except {@link Frames#FIRST}. */
     public int flags() {
-        return Frames.withDeadline(codec | marks, deadlineMicros);
+        return Frames.withOrigin(Frames.withDeadline(bits, deadlineMicros), origin);
     }
 
     /**

@@ -396,8 +396,8 @@ public final class KeyCache {
         ByteBuffer page = page(place);
         nodes.copyKey(node, lockedKey);
         buckets.beginChange(bucket);
-        if (isRecordOf(place, lockedKey, nodes.keyLength(node))) {
-            IndexEntry entry = nodes.entry(node, false);
+        IndexEntry entry = nodes.entry(node, false);
+        if (isRecordOf(place, lockedKey, nodes.keyLength(node)) && KeyRecord.hasRoom(page, offset(place), entry)) {
             KeyRecord.set(
                     page, offset(place), entry, nodes.buffer(), nodes.valueOffset(node), entry.revision(), version);
         } else {

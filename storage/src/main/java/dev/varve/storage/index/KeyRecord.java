@@ -13,12 +13,12 @@ import org.jspecify.annotations.Nullable;
  * <pre>
  *  0  u16  size of the record, a multiple of 8
  *  2  u8   length of the index key
- *  3  u8   kind (2 bits); 8 if the record has a payload; the marks of the frame
+ *  3  u8   kind (2 bits); 8 if the record has a payload; the marks of the frame; 64 if it has an origin
  *  4  u32  length of the value
  *  8  i64  revision
  * 16  i64  deadline, or 0
  * 24  i64  the revision at which the record was known to be current
- * 32       index key, payload
+ * 32       index key, i64 origin if flag 64, payload
  *
  * payload := inline value | i64 position, i64 number of the version, u32 stored length, u8 codec
  * </pre>
@@ -59,7 +59,16 @@ final class KeyRecord {
     /** The size of a record, with or without an inline value. */
     static int sizeFor(int keyLength, IndexEntry entry, boolean withValue) {
         int payload = entry.kind() == EntryKind.POINTER ? POINTER_BYTES : withValue ? entry.valueLength() : 0;
-        return (KEY + keyLength + payload + 7) & ~7;
+        return (KEY + keyLength + originBytes(entry) + payload + 7) & ~7;
+    }
+
+    private static int originBytes(IndexEntry entry) {
+        return entry.origin() == 0 ? 0 : Long.BYTES;
+    }
+
+    /** True if a record can take an entry, at least without its payload. */
+    static boolean hasRoom(ByteBuffer page, int at, IndexEntry entry) {
+        return entry.origin() == 0 || KEY + keyLength(page, at) + Long.BYTES <= size(page, at);
     }
 
     /** Writes the parts of a new record that never change. */
@@ -70,7 +79,7 @@ final class KeyRecord {
     }
 
     /**
-     * Sets the entry of a record. Leaves out the payload if the record is too small for it.
+     * Sets the entry of a record that {@linkplain #hasRoom has room}. Leaves out the payload if that does not fit.
      *
      * @param value a buffer with the inline value at {@code valueOffset}; null to leave the value out
      */
@@ -82,9 +91,12 @@ final class KeyRecord {
             int valueOffset,
             long noted,
             long version) {
-        int payload = at + KEY + keyLength(page, at);
+        int payload = at + KEY + keyLength(page, at) + originBytes(entry);
         int room = at + size(page, at) - payload;
-        int flags = entry.kind() | entry.marks();
+        int flags = Frames.withOrigin(entry.kind() | entry.marks(), entry.origin());
+        if (entry.origin() != 0) {
+            page.putLong(payload - Long.BYTES, entry.origin());
+        }
         if (entry.kind() == EntryKind.POINTER && room >= POINTER_BYTES) {
             flags |= PAYLOAD;
             page.putLong(payload, entry.position())
@@ -154,7 +166,13 @@ final class KeyRecord {
                 0,
                 null,
                 page.getLong(at + DEADLINE),
-                flags & Frames.MARKS);
+                flags & Frames.MARKS,
+                (flags & Frames.ORIGIN) == 0 ? 0 : origin(page, at));
+    }
+
+    private static long origin(ByteBuffer page, int at) {
+        int offset = KEY + keyLength(page, at);
+        return isInPage(at, offset + Long.BYTES) ? page.getLong(at + offset) : 0;
     }
 
     /**
@@ -168,10 +186,10 @@ final class KeyRecord {
         if ((page.get(at + FLAGS) & PAYLOAD) == 0
                 || bytes < 0
                 || bytes > BlockCache.FRAME_BYTES
-                || !isInPage(at, KEY + keyLength + bytes)) {
+                || !isInPage(at, KEY + keyLength + originBytes(entry) + bytes)) {
             return null;
         }
-        int payload = at + KEY + keyLength;
+        int payload = at + KEY + keyLength + originBytes(entry);
         if (inline) {
             byte[] value = new byte[bytes];
             page.get(payload, value);

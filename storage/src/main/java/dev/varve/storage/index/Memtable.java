@@ -153,6 +153,7 @@ public final class Memtable {
      * @param value a buffer with the value, or null if the memtable need not hold the value
      * @param deadlineMicros the deadline of the key, or 0
      * @param marks see {@link Frames#MARKS}
+     * @param origin see {@link Frames#ORIGIN}; 0 for none
      * @return false if the memory does not suffice; then nothing was changed
      */
     public boolean add(
@@ -166,10 +167,11 @@ public final class Memtable {
             @Nullable ByteBuffer value,
             int valueOffset,
             long deadlineMicros,
-            int marks) {
+            int marks,
+            long origin) {
         int height = randomHeight();
         long at = ((used + 7) & ~7L) + 8L * height;
-        int flags = Frames.withDeadline(marks, deadlineMicros);
+        int flags = Frames.withOrigin(Frames.withDeadline(marks, deadlineMicros), origin);
         long end = at + Nodes.FIELD_BYTES + keyLength + (value == null ? 0 : valueLength) + Frames.extraBytes(flags);
         if (end > nodes.arrivalsOffset(count + 1)) {
             return false;
@@ -177,7 +179,7 @@ public final class Memtable {
         int node = (int) (at >>> 3);
         long hash = BloomFilter.hash(indexKey, keyLength);
         long bucket = buckets[bucket(hash)];
-        nodes.setContents(node, indexKey, keyLength, valueLength, value, valueOffset, deadlineMicros);
+        nodes.setContents(node, indexKey, keyLength, valueLength, value, valueOffset, deadlineMicros, origin);
         nodes.setFields(node, height, kind, revision, position, checksum, flags);
         int previous = (int) bucket;
         boolean repeats = previous != 0

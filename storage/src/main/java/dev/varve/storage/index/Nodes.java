@@ -20,10 +20,10 @@ import org.jspecify.annotations.Nullable;
  * 24  u32  plain checksum of the frame
  * 28  u8   kind
  * 29  u8   how many links there are
- * 30  u8   flags: 2 if the key has a deadline, and the marks of the frame; 1 byte not used
+ * 30  u8   flags: 2 if the key has a deadline, 64 if it has an origin, and the marks of the frame; 1 byte not used
  * 32  u32  the previous node of the same bucket
  * 36  u32  the same, or an earlier one if the nodes in between have the key of this one
- * 40       index key, inline value, u64 deadline if flag 2
+ * 40       index key, inline value, u64 deadline if flag 2, u64 origin if flag 64
  * </pre>
  *
  * <p>A link has the {@linkplain KeyDigests digest} of a node's key (37 bits with a sign), and its address (27 bits).
@@ -94,7 +94,8 @@ final class Nodes {
             int valueLength,
             @Nullable ByteBuffer value,
             int valueOffset,
-            long deadlineMicros) {
+            long deadlineMicros,
+            long origin) {
         int at = 8 * node;
         buffer.putLong(at + KEY_LENGTH, keyLength | (long) valueLength << 32).put(at + KEY, indexKey, 0, keyLength);
         int end = at + KEY + keyLength;
@@ -107,6 +108,10 @@ final class Nodes {
         }
         if (deadlineMicros != 0) {
             buffer.putLong(end, deadlineMicros);
+            end += Long.BYTES;
+        }
+        if (origin != 0) {
+            buffer.putLong(end, origin);
         }
     }
 
@@ -161,8 +166,11 @@ final class Nodes {
 
     /** The deadline of a node that has one. */
     long deadlineMicros(int node) {
-        int inline = buffer.get(8 * node + KIND) == EntryKind.INLINE ? valueLength(node) : 0;
-        return buffer.getLong(valueOffset(node) + inline);
+        return buffer.getLong(valueEnd(node));
+    }
+
+    private int valueEnd(int node) {
+        return valueOffset(node) + (buffer.get(8 * node + KIND) == EntryKind.INLINE ? valueLength(node) : 0);
     }
 
     /** @param withValue false to leave out an inline value */
@@ -183,7 +191,10 @@ final class Nodes {
                 buffer.getInt(at + CHECKSUM),
                 value,
                 (flags & Frames.EXPIRES) == 0 ? 0 : deadlineMicros(node),
-                flags & Frames.MARKS);
+                flags & Frames.MARKS,
+                (flags & Frames.ORIGIN) == 0
+                        ? 0
+                        : buffer.getLong(valueEnd(node) + Frames.extraBytes(flags & Frames.EXPIRES)));
     }
 
     // ---- Links ----

@@ -53,11 +53,12 @@ public final class TableWriter {
      */
     static final int GROUP_BLOCKS = 16;
 
-    /** The versions of the format that brought deadlines, attributes and indexed deadlines. */
+    /** The versions of the format that brought deadlines, attributes, indexed deadlines and origins. */
     private static final int DEADLINES_VERSION = 3;
 
     private static final int ATTRIBUTES_VERSION = 4;
     private static final int INDEXED_VERSION = 5;
+    private static final int ORIGINS_VERSION = 6;
 
     /** After so many data blocks in a row that did not compress, only every n-th block is tried. */
     private static final int PLAIN_BLOCKS = 16;
@@ -96,7 +97,7 @@ public final class TableWriter {
     private long maxRevision;
     private long lastRevision;
 
-    /** The flags of all entries together. Older readers do not understand deadlines or attributes. */
+    /** The flags of all entries together. Older readers do not understand deadlines, attributes or origins. */
     private int flags;
 
     /** A segment that the table points to. */
@@ -382,7 +383,7 @@ public final class TableWriter {
         long size = offset + TableFooter.BYTES;
         write(new TableFooter(metaHandle, index.levels, index.root, entries).encode(id, size));
         drain();
-        if ((flags & (Frames.EXPIRES | Frames.ATTRIBUTES)) != 0) {
+        if ((flags & (Frames.EXPIRES | Frames.ATTRIBUTES | Frames.ORIGIN)) != 0) {
             file.write(new FileHeader(FileKind.TABLE, storeId, id).encode(version()), 0);
         }
         file.sync();
@@ -407,6 +408,9 @@ public final class TableWriter {
 
     /** The oldest version of the format that has the flags of all entries. */
     private int version() {
+        if ((flags & Frames.ORIGIN) != 0) {
+            return ORIGINS_VERSION;
+        }
         if ((flags & Frames.INDEXED) != 0) {
             return INDEXED_VERSION;
         }

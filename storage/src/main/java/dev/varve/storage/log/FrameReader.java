@@ -36,7 +36,7 @@ public final class FrameReader {
      * Reads the value of a put.
      *
      * @param key the expected key
-     * @param flags the expected codec and flag of attributes: see {@link Frames}
+     * @param flags the expected codec, marks and flag of an origin: see {@link Frames}
      * @param deadlineMicros the expected deadline, or 0
      * @param storedLength length of the value as stored
      * @param originalLength length of the uncompressed value

@@ -70,7 +70,7 @@ final class ValueSegmentWriter {
         int salt = Checksum.salt(segment.id(), at);
         frames++;
         originalBytes += Frames.HEADER_BYTES
-                + Frames.extraBytes(frame.flags() & Frames.EXPIRES)
+                + Frames.extraBytes(frame.flags() & ~Frames.CODEC_MASK)
                 + frame.keyLength()
                 + frame.originalLength();
         int stored = frame.codec() == Frames.NO_CODEC ? compress(frame) : 0;
@@ -91,7 +91,7 @@ final class ValueSegmentWriter {
      * does not save space.
      */
     private int compress(FrameCursor frame) {
-        int prefix = frame.keyOffset() - frame.offset(); // The header, and the deadline if there is one.
+        int prefix = frame.keyOffset() - frame.offset(); // The header, with any deadline and origin.
         int before = prefix + Integer.BYTES + frame.keyLength();
         int room = before + codec.maxCompressedBytes(frame.valueLength());
         if (compressed.capacity() < room) {

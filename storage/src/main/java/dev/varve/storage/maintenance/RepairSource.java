@@ -38,8 +38,9 @@ public interface RepairSource extends Closeable {
      * @param checksum the plain checksum of the frame in which it was logged
      * @param value the value
      * @param deadlineMicros the deadline of the key in microseconds of cluster time; 0 if it has none
+     * @param origin see {@link Frames#ORIGIN}; 0 if it has none
      */
-    record Row(byte[] indexKey, long revision, int checksum, byte[] value, long deadlineMicros) {
+    record Row(byte[] indexKey, long revision, int checksum, byte[] value, long deadlineMicros, long origin) {
 
         /**
          * Returns the row as an inline entry. A row does not have the marks of its value. The checksum decides
@@ -61,7 +62,8 @@ public interface RepairSource extends Closeable {
         }
 
         private IndexEntry entry(int marks) {
-            return new IndexEntry(EntryKind.INLINE, revision, 0, value.length, checksum, value, deadlineMicros, marks);
+            return new IndexEntry(
+                    EntryKind.INLINE, revision, 0, value.length, checksum, value, deadlineMicros, marks, origin);
         }
     }
 

@@ -127,7 +127,7 @@ public final class Applier {
                 .anyMatch(table -> Arrays.compareUnsigned(table.info().largestKey(), beforeRows) > 0);
     }
 
-    /** Receives the frames outside the keyspace of users, and those with a deadline or attributes. */
+    /** Receives the frames outside the keyspace of users, and those with a deadline, attributes or an origin. */
     public interface SystemListener {
 
         /** The current frame of the cursor is about to be applied. */
@@ -491,7 +491,8 @@ public final class Applier {
                 kind == EntryKind.INLINE ? frames.payload() : null,
                 frames.valueOffset(),
                 kind == EntryKind.TOMBSTONE ? 0 : frames.deadlineMicros(),
-                frames.marks());
+                frames.marks(),
+                frames.origin());
     }
 
     private void indexKey(FrameCursor frames) {

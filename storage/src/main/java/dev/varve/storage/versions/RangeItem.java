@@ -39,7 +39,7 @@ public final class RangeItem {
         return value;
     }
 
-    /** The revision of the write that set the value. */
+    /** The revision of the write that set the value, also if the value has an origin. */
     public long revision() {
         return entry.revision();
     }

@@ -40,7 +40,7 @@ class TableMergerTest {
             byte[] key = IndexKey.of(
                     Frames.USER, ByteBuffer.allocate(Integer.BYTES).putInt(i).array());
             byte[] value = (Long.toString(random.nextLong()) + random.nextLong()).getBytes(StandardCharsets.US_ASCII);
-            memtable.add(key, key.length, EntryKind.INLINE, i, 0, 0, value.length, ByteBuffer.wrap(value), 0, 0, 0);
+            memtable.add(key, key.length, EntryKind.INLINE, i, 0, 0, value.length, ByteBuffer.wrap(value), 0, 0, 0, 0);
         }
         return memtable;
     }

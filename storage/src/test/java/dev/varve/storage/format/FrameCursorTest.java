@@ -172,7 +172,7 @@ class FrameCursorTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {4, 8, 12, 32, 64, 128, 255})
+    @ValueSource(ints = {4, 8, 12, 32, 128, 255})
     void aFlagThatIsNotAppliedNeedsANewerVersion(int flags) {
         int bytes = Frames.HEADER_BYTES + Frames.extraBytes(flags);
         assertThatThrownBy(
@@ -206,6 +206,19 @@ class FrameCursorTest {
                     .isInstanceOf(CorruptionException.class)
                     .hasMessageContaining("a frame has the deadline 0");
         }
+    }
+
+    @Test
+    void onlyAPutHasAnOriginAndItIsNotZero() {
+        for (int kind : new int[] {0x07, 0x82, 0x83, 0x85}) {
+            assertThatThrownBy(() -> FrameCursor.plain(frame(kind, Frames.ORIGIN, 0, 0, 22))
+                            .next())
+                    .isInstanceOf(UnsupportedVersionException.class);
+        }
+        assertThatThrownBy(() ->
+                        FrameCursor.plain(frame(0x81, Frames.ORIGIN, 0, 0, 22)).next())
+                .isInstanceOf(CorruptionException.class)
+                .hasMessageContaining("a frame has the origin 0");
     }
 
     @Test

@@ -111,6 +111,8 @@ class EntryCodecTest {
                 "0302070807060504030201", // a tombstone with a deadline
                 "0202070000000000000000" + "04030201", // a deadline of 0
                 "0202070807060504030281" + "04030201", // a negative deadline
+                "0340070807060504030201", // a tombstone with an origin
+                "0240070000000000000000" + "04030201", // an origin of 0
                 "020407" + "04030201" + "0809", // a codec where there is no pointer
                 "010407" + "00" + "05" + "05" + "04030201" + "06", // longer compressed than it is
                 "01000702000504030201", // a segment that the dictionary does not have

@@ -50,6 +50,7 @@ class MemtableTest {
                 ByteBuffer.wrap(inline),
                 0,
                 0,
+                0,
                 0);
     }
 
@@ -446,7 +447,18 @@ class MemtableTest {
         Arrays.fill(value, (byte) 7);
         put("", 1, "");
         assertThat(memtable.add(
-                        key, key.length, EntryKind.INLINE, 2, 0, 0, value.length - 5, ByteBuffer.wrap(value), 5, 0, 0))
+                        key,
+                        key.length,
+                        EntryKind.INLINE,
+                        2,
+                        0,
+                        0,
+                        value.length - 5,
+                        ByteBuffer.wrap(value),
+                        5,
+                        0,
+                        0,
+                        0))
                 .isTrue();
         assertThat(get("", 1)).isEmpty();
         IndexEntry large = requireNonNull(memtable.get(key, 2));
@@ -457,7 +469,7 @@ class MemtableTest {
     void anInlineValueIsTakenFromItsPlaceInTheBuffer() {
         ByteBuffer frames = ByteBuffer.wrap(bytes("....value....")).position(2).limit(3);
         byte[] key = bytes("k");
-        assertThat(memtable.add(key, 1, EntryKind.INLINE, 1, 0, 0, 5, frames, 4, 0, 0))
+        assertThat(memtable.add(key, 1, EntryKind.INLINE, 1, 0, 0, 5, frames, 4, 0, 0, 0))
                 .isTrue();
         assertThat(get("k", 1)).isEqualTo("value");
         assertThat(frames.position()).isEqualTo(2);
@@ -468,7 +480,7 @@ class MemtableTest {
     void aPointerIsKeptAndItsValueIsNot() {
         byte[] key = bytes("key and more");
         long used = memtable.usedBytes();
-        assertThat(memtable.add(key, 3, EntryKind.POINTER, 6, (1L << 32) + 120, 0xCAFE_BABE, 1 << 30, null, 0, 0, 0))
+        assertThat(memtable.add(key, 3, EntryKind.POINTER, 6, (1L << 32) + 120, 0xCAFE_BABE, 1 << 30, null, 0, 0, 0, 0))
                 .isTrue();
         assertThat(memtable.get(bytes("key"), 9))
                 .isEqualTo(new IndexEntry(EntryKind.POINTER, 6, (1L << 32) + 120, 1 << 30, 0xCAFE_BABE, null));
@@ -480,9 +492,10 @@ class MemtableTest {
         byte[] value = bytes("value");
         long deadline = 1_800_000_000_000_001L;
         assertThat(memtable.add(
-                        bytes("inline"), 6, EntryKind.INLINE, 1, 0, 7, 5, ByteBuffer.wrap(value), 0, deadline, 0))
+                        bytes("inline"), 6, EntryKind.INLINE, 1, 0, 7, 5, ByteBuffer.wrap(value), 0, deadline, 0, 0))
                 .isTrue();
-        assertThat(memtable.add(bytes("elsewhere"), 9, EntryKind.POINTER, 2, 100, 8, 5_000, null, 0, deadline + 1, 0))
+        assertThat(memtable.add(
+                        bytes("elsewhere"), 9, EntryKind.POINTER, 2, 100, 8, 5_000, null, 0, deadline + 1, 0, 0))
                 .isTrue();
         assertThat(get("inline", 9)).isEqualTo("value");
         assertThat(requireNonNull(memtable.get(bytes("inline"), 9)).deadlineMicros())
@@ -497,7 +510,7 @@ class MemtableTest {
         for (int i = 0; i < 2; i++) {
             Memtable one = new Memtable(Arena.ofAuto().allocate(4096, 8), KeyDigests.PLAIN);
             long empty = one.usedBytes();
-            assertThat(one.add(bytes("k"), 1, EntryKind.POINTER, 1, 100, 0, 9, null, 0, i, 0))
+            assertThat(one.add(bytes("k"), 1, EntryKind.POINTER, 1, 100, 0, 9, null, 0, i, 0, 0))
                     .isTrue();
             used[i] = one.usedBytes() - empty;
         }
@@ -508,7 +521,7 @@ class MemtableTest {
     void aTombstoneHidesWhatIsOlder() {
         byte[] key = bytes("k");
         put("k", 1, "value");
-        assertThat(memtable.add(key, 1, EntryKind.TOMBSTONE, 2, 0, 0, 0, null, 0, 0, 0))
+        assertThat(memtable.add(key, 1, EntryKind.TOMBSTONE, 2, 0, 0, 0, null, 0, 0, 0, 0))
                 .isTrue();
         assertThat(requireNonNull(memtable.get(key, 2)).isTombstone()).isTrue();
         assertThat(get("k", 1)).isEqualTo("value");
@@ -554,7 +567,8 @@ class MemtableTest {
                 key[i] = (byte) (random.nextInt(3) - 1);
             }
             byte[] indexKey = IndexKey.of(random.nextBoolean() ? random.nextInt(5) : 126 + random.nextInt(300), key);
-            assertThat(memtable.add(indexKey, indexKey.length, EntryKind.TOMBSTONE, revision, 0, 0, 0, null, 0, 0, 0))
+            assertThat(memtable.add(
+                            indexKey, indexKey.length, EntryKind.TOMBSTONE, revision, 0, 0, 0, null, 0, 0, 0, 0))
                     .isTrue();
             expected.put(indexKey, revision);
         }
@@ -579,7 +593,19 @@ class MemtableTest {
             byte[] key = new byte[length];
             MemorySegment exact = Arena.ofAuto().allocate(Memtable.bytesFor(length, value.length), 8);
             assertThat(new Memtable(exact, KeyDigests.PLAIN)
-                            .add(key, length, EntryKind.INLINE, 1, 0, 0, value.length, ByteBuffer.wrap(value), 0, 9, 0))
+                            .add(
+                                    key,
+                                    length,
+                                    EntryKind.INLINE,
+                                    1,
+                                    0,
+                                    0,
+                                    value.length,
+                                    ByteBuffer.wrap(value),
+                                    0,
+                                    9,
+                                    0,
+                                    7))
                     .isTrue();
         }
     }
@@ -590,7 +616,7 @@ class MemtableTest {
         int taken = 0;
         for (int i = 0; i < 5_000; i++) {
             byte[] key = bytes("key" + i);
-            assertThat(large.add(key, key.length, EntryKind.TOMBSTONE, 1, 0, 0, 0, null, 0, 0, 0))
+            assertThat(large.add(key, key.length, EntryKind.TOMBSTONE, 1, 0, 0, 0, null, 0, 0, 0, 0))
                     .isTrue();
             assertThat(large.candidate(BloomFilter.hash(key, key.length))).isPositive();
             byte[] absent = bytes("absent" + i);

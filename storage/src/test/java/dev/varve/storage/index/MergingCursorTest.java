@@ -24,7 +24,18 @@ class MergingCursorTest {
             byte[] value = name.getBytes(US_ASCII);
             long revision = Long.parseLong(entry.substring(at + 1));
             memtable.add(
-                    key, key.length, EntryKind.INLINE, revision, 0, 0, value.length, ByteBuffer.wrap(value), 0, 0, 0);
+                    key,
+                    key.length,
+                    EntryKind.INLINE,
+                    revision,
+                    0,
+                    0,
+                    value.length,
+                    ByteBuffer.wrap(value),
+                    0,
+                    0,
+                    0,
+                    0);
         }
         return memtable.cursor();
     }

@@ -49,7 +49,7 @@ class OverwritingTest {
     private static Memtable memtable(int from, int to) {
         Memtable memtable = new Memtable(Arena.ofAuto().allocate(1 << 20, 8), KeyDigests.PLAIN);
         for (int i = from; i < to; i++) {
-            memtable.add(key(i), 5, EntryKind.TOMBSTONE, i, 0, 0, 0, null, 0, 0, 0);
+            memtable.add(key(i), 5, EntryKind.TOMBSTONE, i, 0, 0, 0, null, 0, 0, 0, 0);
         }
         return memtable;
     }
@@ -141,7 +141,7 @@ class OverwritingTest {
     void whatAMemtableHidesInItselfCountsToo() {
         Memtable memtable = memtable(0, 0);
         for (int i = 1; i <= 1_000; i++) {
-            memtable.add(key(7), 5, EntryKind.POINTER, i, 100, 0, 1_000, null, 0, 0, 0);
+            memtable.add(key(7), 5, EntryKind.POINTER, i, 100, 0, 1_000, null, 0, 0, 0, 0);
         }
         assertThat((double) Overwriting.hiddenBytes(memtable, Levels.of(List.of(), Map.of())))
                 .isCloseTo(999 * 1_019, within(1.0));

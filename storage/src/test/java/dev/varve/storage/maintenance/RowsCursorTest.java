@@ -34,7 +34,7 @@ class RowsCursorTest {
                 .add(FrameKind.PUT, key % 2 == 0, 0, new byte[] {(byte) key}, value)
                 .payload()
                 .getInt(0);
-        return new RepairSource.Row(key(key), revision, checksum, value, 0);
+        return new RepairSource.Row(key(key), revision, checksum, value, 0, 0);
     }
 
     /** Gives two rows at a time. */
@@ -165,7 +165,7 @@ class RowsCursorTest {
     void aRowWithAnotherValueThanTheOneThatWasLoggedIsRefused() {
         RepairSource.Row right = row(1, 10);
         RepairSource.Row wrong =
-                new RepairSource.Row(right.indexKey(), right.revision(), right.checksum(), new byte[] {1, 11}, 0);
+                new RepairSource.Row(right.indexKey(), right.revision(), right.checksum(), new byte[] {1, 11}, 0, 0);
         assertThatThrownBy(() -> shown(new Replica(List.of(wrong)), null, new KeyStretch(key(1), key(2))))
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("not the one that was logged");

@@ -111,8 +111,8 @@ class ValueFetcherTest {
                     null,
                     (byte) moved.codec(),
                     moved.storedLength(),
-                    0,
-                    0);
+                    0L,
+                    0L);
             items.add(new RangeItem(indexKey, indexKey.length, entry));
             values.add(value);
         }

@@ -75,7 +75,7 @@ class VersionSetTest {
         assertThat(tellsApart(opened, "key-12345678", "key-12345677")).isTrue();
         for (int i = 0; i < 100; i++) {
             byte[] key = "name-%02d".formatted(i).getBytes(UTF_8);
-            opened.current().active().add(key, key.length, EntryKind.TOMBSTONE, 1, 0, 0, 0, null, 0, 0, 0);
+            opened.current().active().add(key, key.length, EntryKind.TOMBSTONE, 1, 0, 0, 0, null, 0, 0, 0, 0);
         }
         opened.freeze(THROUGH, 0);
         assertThat(tellsApart(opened, "name-12345678", "name-12345677")).isTrue();
@@ -231,7 +231,7 @@ class VersionSetTest {
         List<Memtable> memtables = new ArrayList<>();
         for (int i = 0; i < 3; i++) {
             Memtable memtable = freeze().memtable();
-            memtable.add(new byte[] {1}, 1, EntryKind.TOMBSTONE, 7, 0, 0, 0, null, 0, 0, 0);
+            memtable.add(new byte[] {1}, 1, EntryKind.TOMBSTONE, 7, 0, 0, 0, null, 0, 0, 0, 0);
             memtables.add(memtable);
         }
         for (Version.Frozen frozen : versions.current().frozen().reversed()) {
@@ -246,7 +246,7 @@ class VersionSetTest {
     void spareMemoryGoesBackToTheSystemOnRequest() {
         Version.Frozen frozen = freeze();
         Memtable flushed = frozen.memtable();
-        flushed.add(new byte[] {1}, 1, EntryKind.TOMBSTONE, 7, 0, 0, 0, null, 0, 0, 0);
+        flushed.add(new byte[] {1}, 1, EntryKind.TOMBSTONE, 7, 0, 0, 0, null, 0, 0, 0, 0);
         flush(frozen, "a");
 
         versions.discardSpareMemory();
