@@ -23,6 +23,7 @@ module dev.varve.replication {
     exports dev.varve.replication.messages;
     exports dev.varve.replication.node;
     exports dev.varve.replication.repair;
+    exports dev.varve.replication.rpc;
     exports dev.varve.replication.scans;
     exports dev.varve.replication.tls;
     exports dev.varve.replication.transport;

@@ -8,6 +8,7 @@ module dev.varve.sharding {
     requires static transitive org.jspecify;
 
     exports dev.varve.sharding;
+    exports dev.varve.sharding.admin;
     exports dev.varve.sharding.balance;
     exports dev.varve.sharding.catalogue;
     exports dev.varve.sharding.jobs;

@@ -227,7 +227,7 @@ abstract class RoutedRead {
             again(outage(shard));
             return;
         }
-        Runnable free = reads.shards.router().readPlaces().tryTake(shard, caller.tenant(), question.length);
+        Runnable free = reads.shards.host().peers().places().tryTake(node, shard, caller.tenant(), question.length);
         if (free == null) {
             again(new ServiceException(
                     ServiceException.Kind.OVERLOADED, "too many reads of this node wait for shard " + shard));

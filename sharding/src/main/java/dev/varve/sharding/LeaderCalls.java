@@ -43,7 +43,6 @@ final class LeaderCalls implements ShardCalls {
     private final Shards shards;
     private final ShardHost host;
     private final ShardLeaders leaders;
-    private final ReadPlaces readPlaces;
     private final Ticker ticker;
     private final Executor waitingThreads;
     private final ThreadShare runs;
@@ -53,12 +52,10 @@ final class LeaderCalls implements ShardCalls {
             Shards shards,
             ShardHost host,
             ShardLeaders leaders,
-            ReadPlaces readPlaces,
             Ticker ticker,
             Executor waitingThreads,
             int readThreads) {
         this.waitingThreads = waitingThreads;
-        this.readPlaces = readPlaces;
         this.shards = shards;
         this.host = host;
         this.leaders = leaders;
@@ -240,7 +237,7 @@ final class LeaderCalls implements ShardCalls {
             Consumer<ShardReply> reply) {
         Runnable free =
                 request instanceof ShardRequest.Lock lock && lock.attempt().isRead()
-                        ? readPlaces.tryTake(transport.shard(), lock.tenant(), body.length)
+                        ? host.peers().places().tryTake(leader, transport.shard(), lock.tenant(), body.length)
                         : () -> {};
         if (free == null) {
             reply.accept(NO_PLACE);

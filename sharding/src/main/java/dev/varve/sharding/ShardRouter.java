@@ -14,7 +14,7 @@ import dev.varve.replication.node.CommandLevel;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.transport.RaftTransport;
-import dev.varve.sharding.jobs.ShardAdmin;
+import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Ticker;
 import java.util.List;
@@ -44,14 +44,13 @@ public final class ShardRouter {
     private final Ticker ticker;
     private final ShardLeaders leaders;
     private final LeaderCalls calls;
-    private final ReadPlaces readPlaces = new ReadPlaces();
     private final HomeOrder order = new HomeOrder(this::shardWith);
     private final RootDrain<Write> drain;
 
     /** A cluster with shards has at least the level that enabling needs, also if this node's root lags. */
     private final CommandLevel level = new CommandLevel(
             (wanted, deadlineNanos, callback) -> root().replica.requireLevel(wanted, deadlineNanos, callback),
-            () -> Math.max(ShardAdmin.LEVEL, root().replica.level()));
+            () -> Math.max(Catalogue.LEVEL, root().replica.level()));
 
     private final Map<Integer, Lane> lanes = new ConcurrentHashMap<>();
 
@@ -78,12 +77,12 @@ public final class ShardRouter {
         this.host = host;
         this.ticker = ticker;
         this.leaders = new ShardLeaders(host, this::nodes, ticker, this::leaderChanged);
-        this.calls = new LeaderCalls(shards, host, leaders, readPlaces, ticker, waitingThreads, readThreads);
+        this.calls = new LeaderCalls(shards, host, leaders, ticker, waitingThreads, readThreads);
         this.drain = new RootDrain<>(
                 () -> root().requests().router().hasUnanswered(),
                 task -> calls.later(task, DRAIN_MILLIS),
                 order::submit);
-        host.findLeadersBy(this::knowsLeader, shard -> leader(shard) != null);
+        host.findLeadersBy(this::knowsLeader, this::leader, this::doubt);
         host.listen(new ShardHost.Listener() {
             @Override
             public void started(ShardReplica replica) {
@@ -118,11 +117,6 @@ public final class ShardRouter {
 
     ShardCalls calls() {
         return calls;
-    }
-
-    /** Returns the places for the calls of this node's reads. */
-    public ReadPlaces readPlaces() {
-        return readPlaces;
     }
 
     // ---- Writes ----

@@ -4,10 +4,10 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.ShardCalls;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
+import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.JobListener;
-import dev.varve.sharding.jobs.ShardAdmin;
 import dev.varve.storage.io.Environment;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
@@ -43,7 +43,7 @@ public final class Shards {
         keeper.follow(host);
         ShardRouter router = new ShardRouter(this, host, environment.ticker(), waiting, threads);
         this.node = new Node(host, environment, blocking, router);
-        this.admin = ShardAdmin.start(host, keeper, environment, blocking, zone, listener);
+        this.admin = ShardAdmin.start(host, keeper, environment, zone, listener);
     }
 
     /**

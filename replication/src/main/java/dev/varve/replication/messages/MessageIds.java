@@ -89,6 +89,15 @@ public final class MessageIds {
     /** Renews or ends the lease of such a snapshot. */
     public static final int SHARD_LEASE = 102;
 
+    /** Asks a replica for the records of its log that follow a place. */
+    public static final int FEED_PAGE = 105;
+
+    /** Asks a replica for its revision, once that has passed another one. */
+    public static final int FEED_REVISION = 106;
+
+    /** Asks a replica what blocked commands find in their keys. */
+    public static final int FEED_LOOK = 107;
+
     /** Asks a replica of a shard to compare its group. */
     public static final int SHARD_COMPARE = 108;
 
@@ -111,6 +120,19 @@ public final class MessageIds {
     public static final int NEWEST_UNREPORTED = RELEASE;
 
     private MessageIds() {}
+
+    /**
+     * Returns whether a message may be sent to a node whatever {@link #NEWEST} it reports. The first messages of shards
+     * are sent only at a level at which each node knows them.
+     */
+    public static boolean isKnownToAll(int message) {
+        return message <= NEWEST_UNREPORTED || (message >= SHARD_STATUS && message <= SHARD_COMPARE);
+    }
+
+    /** Returns whether a message for shard 0 travels on the root's connection. Later ones address the node itself. */
+    public static boolean belongsToRoot(int message) {
+        return message < SHARD_STATUS;
+    }
 
     /**
      * Returns the name of the cluster whose stores have this incarnation. It starts with a letter because JRaft

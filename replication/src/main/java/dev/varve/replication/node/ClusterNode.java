@@ -390,6 +390,7 @@ public final class ClusterNode implements ServedStore {
             host.close(); // First, because the shards need the root.
             replica.close();
         } finally {
+            host.peers().tasks().close();
             host.timers().close();
             closePort();
         }

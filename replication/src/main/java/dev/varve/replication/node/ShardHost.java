@@ -6,6 +6,9 @@ import dev.varve.commands.users.Users;
 import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.members.ShardStatuses;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Rpc;
+import dev.varve.replication.rpc.Tasks;
 import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.Envelope;
 import dev.varve.replication.transport.RaftTransport;
@@ -25,11 +28,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.function.IntPredicate;
+import java.util.function.IntConsumer;
+import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -65,10 +71,11 @@ public final class ShardHost {
     private final Map<Integer, CallHandler> handlers = new HashMap<>();
 
     private final Places places = new Places();
+    private final NodeDirectory directory = new NodeDirectory(this);
+    private final Peers peers;
     private final Map<Class<?>, Object> attachments = new ConcurrentHashMap<>();
     private volatile @Nullable Port port;
     private volatile BooleanSupplier knowsLeader = () -> false;
-    private volatile IntPredicate hasLeader = _ -> false;
 
     /** Null until the root has started on the present port. No shard starts before. Written under the monitor. */
     private volatile @Nullable RootView root;
@@ -100,6 +107,12 @@ public final class ShardHost {
         this.node = node;
         this.timers = new Timers(node.options().node());
         this.members = new RootMembers(node.options().node(), this::rootReplica);
+        this.peers = new Peers(directory, node.environment().ticker(), new Tasks(node(), node.blocking()));
+    }
+
+    /** Returns the calls to other nodes, which last as long as this one. */
+    public Peers peers() {
+        return peers;
     }
 
     /** Returns the name of this node. */
@@ -128,7 +141,8 @@ public final class ShardHost {
         return hosted == null ? null : hosted.replica();
     }
 
-    private @Nullable RootReplica rootReplica() {
+    @Nullable
+    RootReplica rootReplica() {
         RootView view = root;
         return view == null ? null : view.replica();
     }
@@ -180,15 +194,42 @@ public final class ShardHost {
         }
     }
 
+    /** Answers a message to this {@linkplain #NODE node itself}, as long as the node runs. */
+    public <Q, A> void serve(Rpc<Q, A> rpc, Rpc.Handler<Q, A> handler) {
+        handle(rpc.number(), rpc.handledBy(handler));
+    }
+
+    /** Answers a message to each replica of a shard on this node, as long as the node runs. */
+    public <Q, A> void serveShards(Rpc<Q, A> rpc, BiFunction<ShardReplica, Q, CompletableFuture<A>> handler) {
+        listen(new Listener() {
+            @Override
+            public void started(ShardReplica replica) {
+                if (replica.shard() != 0) {
+                    replica.transport().handle(rpc.number(), rpc.handledBy(request -> handler.apply(replica, request)));
+                }
+            }
+
+            @Override
+            public void ended(ShardReplica replica) {}
+        });
+    }
+
     /** Sets the source of the shards of the cluster. Until then the host knows only those on this node. */
     public void use(ShardPlaces catalogue) {
         places.catalogue = catalogue;
     }
 
-    /** Sets the supplier for {@link #knowsLeader()}, and the same test for one shard. Neither may block. */
-    public void findLeadersBy(BooleanSupplier ofAnyShard, IntPredicate ofShard) {
+    /**
+     * Sets who knows the leaders of the shards. Nothing here may block.
+     *
+     * @param ofAnyShard answers {@link #knowsLeader()}
+     * @param ofShard returns the leader of a shard, or null
+     * @param doubt learns that this leader has refused a call, or has not answered
+     */
+    public void findLeadersBy(BooleanSupplier ofAnyShard, IntFunction<@Nullable String> ofShard, IntConsumer doubt) {
         knowsLeader = ofAnyShard;
-        hasLeader = ofShard;
+        directory.leaders = ofShard;
+        directory.doubts = doubt;
     }
 
     /** Returns whether this node knows the leader of some shard. It then serves clients while the root has none. */
@@ -198,7 +239,7 @@ public final class ShardHost {
 
     /** Returns whether this node knows the leader of one shard. */
     public boolean knowsLeader(int shard) {
-        return hasLeader.test(shard);
+        return directory.leaders.apply(shard) != null;
     }
 
     /** Keeps an object of a higher module for the life of the node, so that any code with the node can find it. */
@@ -454,6 +495,7 @@ public final class ShardHost {
                 new ShardStatuses(transport, this::running),
                 new UserSpread(
                         places, this::transport, this::usersWriter, members::answers, this::usersRevisionOfLeader));
+        directory.network = network;
     }
 
     private ShardUsers.Writer usersWriter(int shard) {
@@ -640,7 +682,7 @@ public final class ShardHost {
 
         @Override
         public boolean hasLeader(int shard) {
-            return hasLeader.test(shard);
+            return knowsLeader(shard);
         }
     }
 

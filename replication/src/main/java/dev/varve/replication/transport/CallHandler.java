@@ -13,8 +13,11 @@ public interface CallHandler {
     void handle(String from, byte[] body, Reply reply);
 
     /** Sends the answer to one call. May be used from any thread, once. */
-    @FunctionalInterface
     interface Reply {
+
         void answer(byte[] body);
+
+        /** Ends the call without an answer. The caller takes its outcome as unknown. */
+        void fail(String why);
     }
 }

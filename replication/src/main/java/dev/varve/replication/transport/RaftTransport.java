@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executor;
@@ -166,6 +167,19 @@ public final class RaftTransport implements AutoCloseable {
      */
     public void handle(int number, CallHandler handler) {
         handlers.put(number, handler);
+    }
+
+    /** Returns the handler that would get a call of this transport if it came from another node, or null. */
+    public @Nullable CallHandler ownHandler(int number) {
+        if (envelope != null) {
+            RaftTransport owner = network.shards.get(envelope.shard());
+            return owner == null ? null : owner.handlers.get(number);
+        }
+        return network.transports.stream()
+                .map(each -> each.handlers.get(number))
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(null);
     }
 
     /** Gives one message of a shard its own limits, so that other calls cannot keep it out. */

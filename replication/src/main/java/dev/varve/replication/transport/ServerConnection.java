@@ -289,7 +289,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
                     return;
                 }
                 try {
-                    handler.handle(from, frame.body(), body -> answer.sendOwn(message, body));
+                    handler.handle(from, frame.body(), new OwnReply(answer, message));
                 } catch (RuntimeException e) {
                     logger.error("the handler of message {} failed", frame.message(), e);
                     answer.fail("the node failed to process the request: " + e);
@@ -297,6 +297,19 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
             });
         } catch (RejectedExecutionException e) {
             answer.fail("the node is stopping");
+        }
+    }
+
+    private record OwnReply(Answer call, int message) implements CallHandler.Reply {
+
+        @Override
+        public void answer(byte[] body) {
+            call.sendOwn(message, body);
+        }
+
+        @Override
+        public void fail(String why) {
+            call.fail(why);
         }
     }
 

@@ -33,7 +33,7 @@ public final class Peers implements Closeable {
         return start(node, options, Ticker.system());
     }
 
-    RaftTransport start(String node, TransportOptions options, Ticker ticker) throws IOException {
+    public RaftTransport start(String node, TransportOptions options, Ticker ticker) throws IOException {
         return start(node, TransportSecurity.none(), options, ticker);
     }
 

@@ -7,6 +7,7 @@ import dev.varve.replication.members.MemberChange;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.rpc.Tasks;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
@@ -18,7 +19,6 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreStats;
 import java.util.List;
 import java.util.Locale;
-import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -46,7 +46,7 @@ public final class ClusterAdmin {
         this.keyEvents = new KeyEventsAdmin(served, audit);
         this.quotas = new QuotaAdmin(served, audit, questions);
         this.control = new ShardControl(Shards.of(served), audit);
-        this.comparisons = new ShardComparisons(served, Shards.of(served));
+        this.comparisons = new ShardComparisons(served);
     }
 
     // ---- Status ----
@@ -234,12 +234,9 @@ public final class ClusterAdmin {
                 return;
             }
             var _ = comparisons
-                    .compareAll(deadlineNanos)
-                    .whenComplete((_, trouble) -> callback.accept(
-                            trouble == null
-                                    ? null
-                                    : ServiceException.ofRead(
-                                            Objects.requireNonNullElse(trouble.getCause(), trouble))));
+                    .compareAll(caller.tenant(), deadlineNanos)
+                    .whenComplete((_, trouble) ->
+                            callback.accept(trouble == null ? null : ServiceException.ofRead(Tasks.unwrap(trouble))));
         });
     }
 

@@ -2,33 +2,41 @@ package dev.varve.service.admin;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ReplicaComparison;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.repair.ReplicaDigests;
-import dev.varve.replication.transport.CallFuture;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Deadline;
+import dev.varve.replication.rpc.Empty;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Rpc;
 import dev.varve.service.ServiceException;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.ShardMap;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Compares the replicas of all shards, one shard after the other. Only a replica can compare its group, so this node
- * asks another one for each shard that it lacks. Nothing blocks. Thread-safe.
+ * asks another one for each shard that it lacks. Thread-safe.
  */
 final class ShardComparisons {
 
-    private final ServedStore served;
+    static final Rpc<Empty, ReplicaComparison> COMPARE = Rpc.of(
+                    MessageIds.SHARD_COMPARE,
+                    Codec.EMPTY,
+                    new Codec<>(ShardComparisons::encode, ShardComparisons::decode, failure -> encode(of("", failure))))
+            .repeatable()
+            .retryingIf(_ -> true);
+
     private final Shards shards;
     private final Map<Integer, Result> results = new ConcurrentHashMap<>();
 
@@ -36,104 +44,87 @@ final class ShardComparisons {
     private record Result(
             ReplicaComparison comparison, @Nullable ReplicaDigests own) {}
 
+    /** A replica could not compare its group. */
+    private static final class NotMade extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        /** Has the reason. */
+        private final transient ReplicaComparison comparison;
+
+        NotMade(ReplicaComparison comparison) {
+            super(null, null, false, false);
+            this.comparison = comparison;
+        }
+    }
+
     /** Starts to answer the other nodes. */
-    ShardComparisons(ServedStore served, Shards shards) {
-        this.served = served;
-        this.shards = shards;
+    ShardComparisons(ServedStore served) {
+        this.shards = Shards.of(served);
         ShardHost host = served.shards();
         if (host != null) {
-            host.listen(new Answers());
+            host.serveShards(COMPARE, (replica, _) -> compareHere(host.node(), replica));
         }
     }
 
-    private static final class Answers implements ShardHost.Listener {
-
-        @Override
-        public void started(ShardReplica replica) {
-            if (replica.shard() != 0) {
-                replica.transport().handle(MessageIds.SHARD_COMPARE, (from, body, reply) -> {
-                    var _ = compareHere(replica)
-                            .thenAccept(result -> reply.answer(result.toJson().getBytes(UTF_8)));
-                });
+    /** Starts to compare each shard. One that cannot be compared counts as not equal. Fails only at the deadline. */
+    CompletableFuture<Empty> compareAll(Tenant tenant, long deadlineNanos) {
+        if (!shards.isSharded()) {
+            return CompletableFuture.completedFuture(Empty.EMPTY);
+        }
+        Peers peers = shards.host().peers();
+        return peers.tasks().start(tenant, () -> {
+            for (ShardMap.Shard shard : shards.map().shards()) {
+                results.put(
+                        shard.id(), new Result(compare(peers, shard.id(), peers.at(deadlineNanos)), own(shard.id())));
             }
-        }
-
-        @Override
-        public void ended(ShardReplica replica) {}
+            return Empty.EMPTY;
+        });
     }
 
-    /** Compares each shard. One that cannot be compared counts as not equal. Fails only at the deadline. */
-    CompletableFuture<?> compareAll(long deadlineNanos) {
-        CompletableFuture<?> all = CompletableFuture.completedFuture(null);
-        for (ShardMap.Shard shard : shards.map().shards()) {
-            all = all.thenCompose(_ -> compare(shard.id(), deadlineNanos));
-        }
-        return all;
-    }
-
-    private CompletableFuture<?> compare(int shard, long deadlineNanos) {
-        if (deadlineNanos - served.nanos() <= 0) { // An old result must not pass for a new one.
-            return CompletableFuture.failedFuture(new ServiceException(
+    private static ReplicaComparison compare(Peers peers, int shard, Deadline deadline) {
+        if (deadline.hasPassed()) { // An old result must not pass for a new one.
+            throw new ServiceException(
                     ServiceException.Kind.OVERLOADED,
-                    "the timeout has ended the comparison before shard " + shard + "; give a longer one"));
+                    "the timeout has ended the comparison before shard " + shard + "; give a longer one");
         }
-        String self = shards.host().node();
-        List<String> nodes = shards.map().nodes(shard).stream()
-                .sorted(Comparator.comparing(node -> !node.equals(self)))
-                .toList();
-        return askInTurn(shard, nodes, List.of(), deadlineNanos)
-                .thenAccept(comparison -> results.put(shard, new Result(comparison, own(shard))));
+        Peers.Answers<ReplicaComparison> round = peers.inTurn(shard, COMPARE, Empty.EMPTY, deadline, Long.MAX_VALUE);
+        List<ReplicaComparison.Replica> failed = new ArrayList<>();
+        round.failures()
+                .forEach((node, failure) -> failed.addAll(of(node, failure).replicas()));
+        return round.values().values().stream().findAny().orElse(new ReplicaComparison(false, 0L, failed, List.of()));
     }
 
-    /** @param failed the nodes that could not compare, each with its reason */
-    private CompletableFuture<ReplicaComparison> askInTurn(
-            int shard, List<String> nodes, List<ReplicaComparison.Replica> failed, long deadlineNanos) {
-        if (nodes.isEmpty()) {
-            return CompletableFuture.completedFuture(new ReplicaComparison(false, 0L, failed, List.of()));
-        }
-        return ask(shard, nodes.getFirst(), deadlineNanos)
-                .thenCompose(result -> wasMade(result)
-                        ? CompletableFuture.completedFuture(result)
-                        : askInTurn(
-                                shard,
-                                nodes.subList(1, nodes.size()),
-                                Stream.concat(failed.stream(), result.replicas().stream())
-                                        .toList(),
-                                deadlineNanos));
-    }
-
-    private static boolean wasMade(ReplicaComparison result) {
-        return result.replicas().stream().anyMatch(replica -> replica.trouble() == null);
-    }
-
-    private CompletableFuture<ReplicaComparison> ask(int shard, String node, long deadlineNanos) {
-        ShardHost host = shards.host();
-        if (node.equals(host.node())) {
-            ShardReplica replica = host.replica(shard);
-            return replica == null
-                    ? CompletableFuture.completedFuture(notMade(node, "it runs no replica of the shard"))
-                    : compareHere(replica);
-        }
-        CallFuture call = new CallFuture();
-        long millis = Math.max(1, TimeUnit.NANOSECONDS.toMillis(deadlineNanos - served.nanos()));
-        host.transport(shard).call(node, MessageIds.SHARD_COMPARE, new byte[0], millis, call);
-        return call.handle((body, failure) -> body == null
-                        ? notMade(node, String.valueOf(failure.getMessage()))
-                        : ReplicaComparison.parse(new String(body, UTF_8)))
-                .exceptionally(unreadable -> notMade(node, "its answer cannot be read"));
-    }
-
-    private static CompletableFuture<ReplicaComparison> compareHere(ShardReplica replica) {
-        String node = replica.transport().identity().node();
+    private static CompletableFuture<ReplicaComparison> compareHere(String node, ShardReplica replica) {
         if (!replica.isServing()) {
-            return CompletableFuture.completedFuture(notMade(node, "its replica knows no leader, or is not ready"));
+            throw new NotMade(notMade(node, "its replica knows no leader, or is not ready"));
         }
         CompletableFuture<ReplicaComparison> result = new CompletableFuture<>();
         replica.compare((digests, failure) -> result.complete(
                 digests != null
                         ? Statuses.of(digests)
                         : notMade(node, String.valueOf(failure == null ? null : failure.getMessage()))));
+        return result.thenApply(ShardComparisons::made);
+    }
+
+    private static ReplicaComparison made(ReplicaComparison result) {
+        if (result.replicas().stream().allMatch(replica -> replica.trouble() != null)) {
+            throw new NotMade(result);
+        }
         return result;
+    }
+
+    private static byte[] encode(ReplicaComparison result) {
+        return result.toJson().getBytes(UTF_8);
+    }
+
+    private static ReplicaComparison decode(byte[] body) {
+        return made(ReplicaComparison.parse(new String(body, UTF_8)));
+    }
+
+    private static ReplicaComparison of(String node, RuntimeException failure) {
+        return failure instanceof NotMade known
+                ? known.comparison
+                : notMade(node, String.valueOf(failure.getMessage()));
     }
 
     private static ReplicaComparison notMade(String node, String why) {

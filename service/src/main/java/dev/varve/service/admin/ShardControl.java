@@ -4,6 +4,7 @@ import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardRecovery;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShownKey;
+import dev.varve.replication.rpc.Tasks;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
@@ -18,9 +19,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Locale;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -197,12 +196,7 @@ public final class ShardControl {
             Caller caller, String action, String target, CompletableFuture<T> change, Function<T, R> answer) {
         CompletableFuture<R> result = new CompletableFuture<>();
         var _ = change.thenApply(answer).whenComplete((value, failure) -> {
-            ServiceException known = failure == null
-                    ? null
-                    : ServiceException.ofRead(
-                            failure instanceof CompletionException
-                                    ? Objects.requireNonNullElse(failure.getCause(), failure)
-                                    : failure);
+            ServiceException known = failure == null ? null : ServiceException.ofRead(Tasks.unwrap(failure));
             audit.done(caller, action, target, known);
             var _ = known == null ? result.complete(value) : result.completeExceptionally(known);
         });

@@ -5,6 +5,7 @@ import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
@@ -32,13 +33,13 @@ import org.slf4j.LoggerFactory;
 public final class ReplicaCalls {
 
     /** Asks for a {@link LogPage}. */
-    static final int PAGE = 105;
+    static final int PAGE = MessageIds.FEED_PAGE;
 
     /** Asks for the revision of a replica; see {@link ShardRevisions}. */
-    static final int REVISION = 106;
+    static final int REVISION = MessageIds.FEED_REVISION;
 
     /** Asks what blocked commands find in their keys. */
-    public static final int LOOK = 107;
+    public static final int LOOK = MessageIds.FEED_LOOK;
 
     /** The longest that a replica waits for anything before it answers. */
     public static final long WAIT_NANOS_MAX = TimeUnit.SECONDS.toNanos(1);
@@ -189,7 +190,17 @@ public final class ReplicaCalls {
         ShardReplica own = shards.host().replica(shard);
         Handler handler = handlers.get(number);
         if (own != null && handler != null && own.isServing()) {
-            answer(own, handler, question, round::answered);
+            answer(own, handler, question, new CallHandler.Reply() {
+                @Override
+                public void answer(byte[] body) {
+                    round.answered(body);
+                }
+
+                @Override
+                public void fail(String why) {
+                    round.failed(false, why);
+                }
+            });
         } else {
             round.askNext();
         }

@@ -3,6 +3,7 @@ package dev.varve.sharding.catalogue;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.storage.format.ClusterLevel;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -23,6 +24,9 @@ import org.jspecify.annotations.Nullable;
  * are hints: each shard's own copy is authoritative. Immutable.
  */
 public final class Catalogue implements ShardPlaces {
+
+    /** The level that enabling raises. Each shard inherits it. */
+    public static final int LEVEL = ClusterLevel.MORE_REDIS;
 
     /** The catalogue of a cluster without shards. */
     public static final Catalogue EMPTY = new Catalogue(

@@ -2,6 +2,7 @@ package dev.varve.sharding.jobs;
 
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.balance.Balancer;
 import dev.varve.sharding.balance.ClusterPicture;
 import dev.varve.sharding.balance.Plan;
@@ -163,20 +164,20 @@ final class BalancerRun {
             case Plan.Vote vote -> {
                 voteNode = vote.node();
                 voteChange =
-                        logged(step, NodeCalls.ended(done -> host.members().setVote(vote.node(), vote.votes(), done)));
+                        logged(step, Tasks.future(done -> host.members().setVote(vote.node(), vote.votes(), done)));
             }
         }
         return List.of();
     }
 
-    private static CompletableFuture<?> logged(Plan.Step step, CompletableFuture<byte[]> change) {
+    private static CompletableFuture<?> logged(Plan.Step step, CompletableFuture<?> change) {
         logger.info("the balancer's rule '{}' will {}", step.rule().label(), step.describe());
         return change.whenComplete((_, failure) -> {
             if (failure != null) {
                 logger.info(
                         "the balancer could not {}: {}",
                         step.describe(),
-                        NodeCalls.reason(failure).getMessage());
+                        Tasks.reason(failure).getMessage());
             }
         });
     }
@@ -198,7 +199,7 @@ final class BalancerRun {
         try {
             key = ended.key.join();
         } catch (CompletionException e) {
-            StoreException reason = NodeCalls.reason(e);
+            StoreException reason = Tasks.reason(e);
             if (reason.kind() == StoreException.Kind.INVALID_ARGUMENT) {
                 memory.foundNoKey(shard, picture.nowMicros());
             }

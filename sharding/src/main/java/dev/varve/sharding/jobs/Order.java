@@ -3,6 +3,8 @@ package dev.varve.sharding.jobs;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Rpc;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -12,8 +14,16 @@ import org.jspecify.annotations.Nullable;
  * a deposed leader. So each one that changes a shard names the state that it expects.
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
-sealed interface Order {
+public sealed interface Order {
 
+    /** The answer has no bytes, unless an order says so. */
+    Rpc<Order, byte[]> CALL =
+            Rpc.of(MessageIds.SHARD_ORDER, Codec.of(Order::encode, body -> decode("", body)), Codec.BYTES.orFailure());
+
+    /** Carries {@link ConfirmUnsplit}, which nodes of 0.4.0 do not know. */
+    Rpc<Order, byte[]> UNSPLIT_CALL = Rpc.of(MessageIds.SHARD_UNSPLIT, CALL.request(), CALL.answer());
+
+    /** Returns the node that gets the order. It is not sent. */
     String node();
 
     int shard();
@@ -57,9 +67,9 @@ sealed interface Order {
     /** Asks a node to make this member the only voter of a higher epoch, under a new id. The root takes it too. */
     record Recover(String node, int shard, int epoch, String member, String newMember) implements Order {}
 
-    /** Returns the number of the message that carries this order. */
-    default int message() {
-        return this instanceof ConfirmUnsplit ? MessageIds.SHARD_UNSPLIT : MessageIds.SHARD_ORDER;
+    /** Returns the message that carries this order. */
+    default Rpc<Order, byte[]> message() {
+        return this instanceof ConfirmUnsplit ? UNSPLIT_CALL : CALL;
     }
 
     default byte[] encode() {

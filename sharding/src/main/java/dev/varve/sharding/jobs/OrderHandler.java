@@ -7,6 +7,7 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.ReplicaReport;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.storage.StoreException;
@@ -21,6 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Carries out the {@link Order}s that this node gets. Thread-safe. */
 final class OrderHandler {
@@ -41,9 +43,8 @@ final class OrderHandler {
     CompletableFuture<byte[]> carryOut(Order order) {
         int shard = order.shard();
         return switch (order) {
-            case Order.Recover to ->
-                NodeCalls.ended(done -> host.recover(shard, to.epoch(), to.member(), to.newMember(), done));
-            case Order.Flush _ -> NodeCalls.ended(replica(shard)::flush);
+            case Order.Recover to -> ended(done -> host.recover(shard, to.epoch(), to.member(), to.newMember(), done));
+            case Order.Flush _ -> ended(replica(shard)::flush);
             case Order.ChooseKey choice -> CompletableFuture.completedFuture(chooseKey(choice));
             case Order.Split split -> split(split);
             case Order.ConfirmUnsplit confirm ->
@@ -51,10 +52,10 @@ final class OrderHandler {
                         .thenCompose(_ -> written(done -> leader(shard).confirmUnsplit(confirm.version(), done)));
             case Order.Trim trim -> written(done -> leader(shard).trim(trim.version(), done));
             case Order.SetVoters change -> setVoters(change);
-            case Order.Create create -> NodeCalls.ended(done -> host.create(shard, create.from(), done));
-            case Order.Delete delete -> NodeCalls.ended(done -> host.delete(shard, delete.member(), done));
+            case Order.Create create -> ended(done -> host.create(shard, create.from(), done));
+            case Order.Delete delete -> ended(done -> host.delete(shard, delete.member(), done));
             case Order.Transfer transfer ->
-                NodeCalls.ended(done ->
+                ended(done ->
                         done.accept(replica(shard).transferLeadership(transfer.to(), "the balancer asked for it")));
         };
     }
@@ -108,15 +109,14 @@ final class OrderHandler {
     }
 
     private CompletableFuture<byte[]> current(ShardReplica replica) {
-        return NodeCalls.ended(
-                done -> replica.awaitCurrent(Consistency.LINEARIZABLE, ticker.nanos() + CONFIRM_NANOS, done));
+        return ended(done -> replica.awaitCurrent(Consistency.LINEARIZABLE, ticker.nanos() + CONFIRM_NANOS, done));
     }
 
     /** Raft reports success at once if it has nothing to change, also on a deposed leader. So a round follows. */
     private CompletableFuture<byte[]> setVoters(Order.SetVoters order) {
         ShardReplica replica = replica(order.shard());
         long term = replica.leadingTerm();
-        return NodeCalls.ended(done -> replica.changeMembers(order.expected(), order.wanted(), done))
+        return ended(done -> replica.changeMembers(order.expected(), order.wanted(), done))
                 .thenCompose(_ -> current(replica))
                 .thenApply(nothing -> {
                     if (term == 0 || term != replica.leadingTerm()) {
@@ -126,8 +126,12 @@ final class OrderHandler {
                 });
     }
 
+    private static CompletableFuture<byte[]> ended(Consumer<Consumer<@Nullable StoreException>> operation) {
+        return Tasks.future(operation).thenApply(_ -> new byte[0]);
+    }
+
     private static CompletableFuture<byte[]> written(Consumer<Consumer<Outcome>> write) {
-        return NodeCalls.ended(done -> write.accept(
+        return ended(done -> write.accept(
                 outcome -> done.accept(outcome instanceof Outcome.Failed failed ? failed.failure() : null)));
     }
 

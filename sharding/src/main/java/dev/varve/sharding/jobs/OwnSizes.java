@@ -46,7 +46,6 @@ final class OwnSizes {
     private static final int PAUSE_FACTOR = 20;
 
     private final ShardHost host;
-    private final NodeCalls calls;
     private final Ticker ticker;
 
     @GuardedBy("this")
@@ -64,9 +63,8 @@ final class OwnSizes {
      */
     private record Measured(long version, long appliedIndex, long liveBytes, long oldNanos, long ownBytes) {}
 
-    OwnSizes(ShardHost host, NodeCalls calls, Ticker ticker) {
+    OwnSizes(ShardHost host, Ticker ticker) {
         this.host = host;
-        this.calls = calls;
         this.ticker = ticker;
         this.dueNanos = ticker.nanos();
     }
@@ -84,9 +82,9 @@ final class OwnSizes {
         List<NodeReport.Replica> due = led.values().stream().filter(this::isDue).toList();
         if (pass.isDone() && !due.isEmpty()) {
             long pauseNanos = BalancerRun.interval(settings).toNanos();
-            pass = calls.blocking(() -> {
+            pass = host.peers().tasks().startOnDisk(() -> {
                 measure(due, pauseNanos);
-                return CompletableFuture.completedFuture(true);
+                return true;
             });
         }
         return sizes.entrySet().stream()

@@ -17,16 +17,16 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Accepts or refuses the recovery of a group, by pure functions. A refusal is as in {@link RequestCheck}. */
-final class RecoveryCheck {
+public final class RecoveryCheck {
 
     private RecoveryCheck() {}
 
-    static String name(int shard) {
+    public static String name(int shard) {
         return shard == Descriptor.ROOT ? "the root" : "shard " + shard;
     }
 
     /** Checks what needs no other node. */
-    static void checkBasics(int shard, @Nullable String from, Catalogue catalogue, List<String> nodes) {
+    public static void checkBasics(int shard, @Nullable String from, Catalogue catalogue, List<String> nodes) {
         if (!catalogue.isEnabled()) {
             throw invalid(
                     "the cluster has no shards",
@@ -39,7 +39,7 @@ final class RecoveryCheck {
     }
 
     /** Returns the node with the most complete log. Of several, it prefers one node. */
-    static String best(Map<String, Survivor> survivors, String preferred) {
+    public static String best(Map<String, Survivor> survivors, String preferred) {
         return survivors.values().stream()
                 .max(Survivor.BY_LOG.thenComparing(each -> each.node().equals(preferred)))
                 .map(Survivor::node)
@@ -52,7 +52,7 @@ final class RecoveryCheck {
      * @param survivors the usable replicas of the group, by the nodes that have answered
      * @param children the shards that are known to have been split off the group
      */
-    static RecoveryPlan plan(
+    public static RecoveryPlan plan(
             int shard,
             String from,
             Map<String, Survivor> survivors,
@@ -167,14 +167,14 @@ final class RecoveryCheck {
                         : "Replace a lost replica with 'varve shards move'");
     }
 
-    static StoreException runsAlready(int shard, String node) {
+    public static StoreException runsAlready(int shard, String node) {
         return new StoreException(
                 Kind.BLOCKED,
                 "another request recovers " + name(shard) + " from node '" + node
                         + "'; nothing was changed. 'varve shards list' shows the result");
     }
 
-    static StoreException later(String cause) {
+    public static StoreException later(String cause) {
         return new StoreException(Kind.OVERLOADED, cause + "; nothing was changed. Try again later");
     }
 }

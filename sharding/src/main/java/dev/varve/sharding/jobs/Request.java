@@ -3,6 +3,9 @@ package dev.varve.sharding.jobs;
 import dev.varve.commands.Sender;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Rpc;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.CatalogueRows;
 import org.jspecify.annotations.Nullable;
@@ -13,10 +16,14 @@ import org.jspecify.annotations.Nullable;
  * @param id a random number other than 0. A repetition has the same one, and finds the job of the first attempt
  * @param repeated true if an earlier attempt may have taken effect
  */
-record Request(long id, boolean repeated, Sender sender, Wish wish) {
+public record Request(long id, boolean repeated, Sender sender, Wish wish) {
+
+    /** The answer has the job, or no bytes if the request needs none. */
+    public static final Rpc<Request, byte[]> CALL =
+            Rpc.of(MessageIds.SHARD_JOB, Codec.of(Request::encode, Request::decode), Codec.BYTES.orFailure());
 
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
-    sealed interface Wish {
+    public sealed interface Wish {
         /** Enables shards, with a balancer that runs or is paused. */
         record Enable(int replicas, boolean paused) implements Wish {
             Enable(int replicas) {

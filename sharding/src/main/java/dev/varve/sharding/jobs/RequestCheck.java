@@ -16,15 +16,18 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Accepts or refuses one request of an operator or the balancer, as a pure function of the catalogue and the reports. A
  * refusal is a {@link StoreException}. Its kind is {@code OVERLOADED} if the cause may end by itself within seconds.
  */
-final class RequestCheck {
+public final class RequestCheck {
 
     static final int KEPT_PREFIXES_MAX = 1000;
+
+    private static final int NAME_CHARS_MAX = 64;
 
     /** An operator may give a shard so many replicas more than the others have. */
     private static final int EXTRA_REPLICAS_MAX = 2;
@@ -79,8 +82,32 @@ final class RequestCheck {
                 catalogue.keptPrefixes());
     }
 
+    /** Checks what must fit into a message. */
+    public static void checkSizes(Wish wish, int keyBytesMax) {
+        int keyBytes = switch (wish) {
+            case Wish.SplitAt split -> split.key().length;
+            case Wish.Keep keep -> keep.prefix().length;
+            default -> 0;
+        };
+        Stream<@Nullable String> names = switch (wish) {
+            case Wish.Move move -> Stream.of(move.from(), move.to());
+            case Wish.Drain drain -> Stream.of(drain.node());
+            default -> Stream.of();
+        };
+        if (wish instanceof Wish.Balance(BalancerChange change)) {
+            change.check();
+        } else if (keyBytes > keyBytesMax) {
+            throw invalid(
+                    "the key has " + keyBytes + " bytes, and the limit is " + keyBytesMax, "Choose a shorter one");
+        } else if (names.anyMatch(name -> name != null && (name.isEmpty() || name.length() > NAME_CHARS_MAX))) {
+            throw invalid(
+                    "the name of a node has 1 to " + NAME_CHARS_MAX + " characters",
+                    "'varve shards list' shows the nodes");
+        }
+    }
+
     /** Checks what needs no reports. Any node can do that, also before all nodes know the messages of shards. */
-    static void checkBasics(Wish wish, Catalogue catalogue, List<String> nodes) {
+    public static void checkBasics(Wish wish, Catalogue catalogue, List<String> nodes) {
         if (!(wish instanceof Wish.Enable(int replicas, boolean _))) {
             if (!catalogue.isEnabled()) {
                 throw invalid("the cluster has no shards", "Run 'varve shards enable' first");
@@ -436,7 +463,7 @@ final class RequestCheck {
         return refusal(Kind.OVERLOADED, cause, "Try again later; 'varve shards list' shows the replicas");
     }
 
-    static StoreException invalid(String cause, String remedy) {
+    public static StoreException invalid(String cause, String remedy) {
         return refusal(Kind.INVALID_ARGUMENT, cause, remedy);
     }
 

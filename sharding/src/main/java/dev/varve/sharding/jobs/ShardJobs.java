@@ -1,11 +1,15 @@
 package dev.varve.sharding.jobs;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.Sender;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.GrowingPause;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.rpc.Deadline;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.CatalogueRows;
 import dev.varve.sharding.catalogue.Job;
@@ -26,7 +30,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -67,9 +70,8 @@ final class ShardJobs {
     private final ShardReplica root;
     private final MapKeeper keeper;
     private final Survey survey;
-    private final NodeCalls calls;
     private final Ticker ticker;
-    private final Consumer<Request> rights;
+    private final Consumer<Sender> rights;
     private final JobListener listener;
     private final Lookout lookout;
     private final OwnedThread thread = new OwnedThread("varve-shard-jobs", this::run);
@@ -159,16 +161,14 @@ final class ShardJobs {
             ShardReplica root,
             MapKeeper keeper,
             Survey survey,
-            NodeCalls calls,
             Ticker ticker,
-            Consumer<Request> rights,
+            Consumer<Sender> rights,
             JobListener listener,
             Lookout lookout) {
         this.host = host;
         this.root = root;
         this.keeper = keeper;
         this.survey = survey;
-        this.calls = calls;
         this.ticker = ticker;
         this.rights = rights;
         this.listener = listener;
@@ -243,7 +243,7 @@ final class ShardJobs {
             try {
                 round(requests);
             } catch (RuntimeException e) {
-                StoreException failure = NodeCalls.reason(e);
+                StoreException failure = Tasks.reason(e);
                 logger.debug("a round of the jobs of shards has failed", failure);
                 requests.forEach(asked -> asked.answer.completeExceptionally(failure));
                 pauseNanos = Math.max(pauseNanos, PAUSE_NANOS_MIN);
@@ -266,7 +266,7 @@ final class ShardJobs {
         if (term == 0) {
             requests.forEach(asked -> asked.answer.completeExceptionally(notLeading()));
             if (root.leader() == null || lookout.awaitsEnd()) {
-                look(() -> survey.take().join());
+                look(() -> survey.take(List.of()));
             } else {
                 lookout.rest();
             }
@@ -277,7 +277,7 @@ final class ShardJobs {
                             + " 'varve cluster transfer'");
         } else if (!requests.isEmpty() || keeper.catalogue().isEnabled()) {
             List<String> changing = Objects.requireNonNull(balancer).changingVotes();
-            Picture picture = survey.take(changing).join();
+            Picture picture = survey.take(changing);
             while (!requests.isEmpty()) {
                 decide(requests.element(), picture);
                 requests.remove();
@@ -303,7 +303,7 @@ final class ShardJobs {
                 Picture taken = picture.get();
                 lookout.look(keeper.catalogue(), taken, caughtUp, ticker.nanos());
             } catch (RuntimeException e) {
-                logger.debug("cannot look for outages of shards", NodeCalls.reason(e));
+                logger.debug("cannot look for outages of shards", Tasks.reason(e));
             }
         }
     }
@@ -355,7 +355,7 @@ final class ShardJobs {
         Request request = asked.request;
         Catalogue catalogue = keeper.catalogue();
         try {
-            rights.accept(request);
+            rights.accept(request.sender());
             Job earlier = catalogue.jobs().stream()
                     .filter(job -> job.request() == request.id())
                     .findFirst()
@@ -369,7 +369,7 @@ final class ShardJobs {
                 List<Catalogue.Change> changes = check.changes();
                 raiseLevel();
                 write(changes);
-                asked.answer.complete(changes.getLast() instanceof Job job ? answer(job) : NodeCalls.NOTHING);
+                asked.answer.complete(changes.getLast() instanceof Job job ? answer(job) : new byte[0]);
             }
         } catch (StoreException e) {
             asked.answer.completeExceptionally(e);
@@ -379,16 +379,7 @@ final class ShardJobs {
     /** A level cannot be lowered again, so only an accepted request raises it. */
     private void raiseLevel() {
         long deadlineNanos = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(ORDER_MILLIS);
-        await(done -> root.requireLevel(ShardAdmin.LEVEL, deadlineNanos, done));
-    }
-
-    /** Waits for an operation of the root, and throws its failure. */
-    private static void await(Consumer<Consumer<@Nullable StoreException>> operation) {
-        try {
-            var _ = NodeCalls.ended(operation).join();
-        } catch (CompletionException e) {
-            throw NodeCalls.reason(e);
-        }
+        Tasks.await(done -> root.requireLevel(Catalogue.LEVEL, deadlineNanos, done));
     }
 
     /** The request then waits again, as a split at that key, and is checked again. */
@@ -401,7 +392,7 @@ final class ShardJobs {
                 enqueue(new Asked(new Request(request.id(), request.repeated(), request.sender(), wish), answer));
                 return;
             }
-            StoreException reason = NodeCalls.reason(failure);
+            StoreException reason = Tasks.reason(failure);
             answer.completeExceptionally(
                     reason.outcomeUnknown()
                             ? new StoreException(Kind.NO_LEADER, "no key was chosen: " + reason.getMessage(), reason)
@@ -456,7 +447,7 @@ final class ShardJobs {
 
     /** No node of 0.4.0 runs above the level that enabling raises. */
     private boolean checksOrders(Job split) {
-        return root.level() > ShardAdmin.LEVEL
+        return root.level() > Catalogue.LEVEL
                 || split.nodes().stream().allMatch(node -> host.members().answers(node, MessageIds.SHARD_UNSPLIT));
     }
 
@@ -495,7 +486,7 @@ final class ShardJobs {
                 CompletableFuture<String> failure = CompletableFuture.allOf(
                                 send.orders().stream().map(this::send).toArray(CompletableFuture<?>[]::new))
                         .handle((_, cause) -> {
-                            StoreException reason = cause == null ? null : NodeCalls.reason(cause);
+                            StoreException reason = cause == null ? null : Tasks.reason(cause);
                             if (send.orders().stream().anyMatch(Order.Split.class::isInstance) && !isRefusal(reason)) {
                                 work.mayBeWritten = true;
                             }
@@ -513,13 +504,15 @@ final class ShardJobs {
     }
 
     private CompletableFuture<byte[]> send(Order order) {
-        return calls.call(order.node(), order.message(), order.encode(), ORDER_MILLIS);
+        Peers peers = host.peers();
+        Deadline deadline = peers.in(ORDER_MILLIS);
+        return peers.tasks().start(() -> peers.call(order.node(), ShardHost.NODE, order.message(), order, deadline));
     }
 
     /** Returns when the catalogue has the changes. A write with an unknown outcome has ended the term. */
     private void write(List<Catalogue.Change> changes) {
         List<Catalogue.Change> rows = keeper.catalogue().forgettingOldJobs(changes);
-        await(done -> root.writeRows(term, frames -> CatalogueRows.addTo(frames, rows), done));
+        Tasks.await(done -> root.writeRows(term, frames -> CatalogueRows.addTo(frames, rows), done));
         pauseNanos = 0;
         for (Catalogue.Change change : changes) {
             if (change instanceof Job job) {

@@ -1,10 +1,18 @@
 package dev.varve.sharding.jobs;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ReplicaReport;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Deadline;
+import dev.varve.replication.rpc.Empty;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Rpc;
+import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
@@ -23,13 +31,15 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Makes the report of this node, and collects those of all nodes into a {@link Picture}. Thread-safe. */
-final class Survey {
+public final class Survey {
+
+    /** The answer has a {@link NodeReport}. */
+    static final Rpc<Empty, byte[]> REPORT = Rpc.of(MessageIds.SHARD_REPORT, Codec.EMPTY, Codec.BYTES.orFailure());
 
     private static final long ANSWER_MILLIS = 2000;
 
@@ -40,7 +50,7 @@ final class Survey {
     private static final int LOG_SEGMENTS = 2;
 
     private final ShardHost host;
-    private final NodeCalls calls;
+    private final Peers peers;
     private final MapKeeper keeper;
     private final FileSystem files;
     private final String zone;
@@ -48,45 +58,67 @@ final class Survey {
     private final Supplier<@Nullable ShardJobs> jobs;
     private final Set<String> silent = ConcurrentHashMap.newKeySet();
 
+    /** All callers of {@link #list} share a picture while it is being taken. */
+    @GuardedBy("this")
+    private @Nullable CompletableFuture<Picture> listing;
+
     /** @param jobs returns those of the root's present replica, which have something to report while it leads */
-    Survey(
-            ShardHost host,
-            MapKeeper keeper,
-            NodeCalls calls,
-            Environment environment,
-            String zone,
-            Supplier<@Nullable ShardJobs> jobs) {
+    Survey(ShardHost host, MapKeeper keeper, Environment environment, String zone, Supplier<@Nullable ShardJobs> jobs) {
         this.host = host;
-        this.calls = calls;
+        this.peers = host.peers();
         this.keeper = keeper;
         this.files = environment.files();
         this.zone = zone;
-        this.sizes = new OwnSizes(host, calls, environment.ticker());
+        this.sizes = new OwnSizes(host, environment.ticker());
         this.jobs = jobs;
-        calls.handle(MessageIds.SHARD_REPORT, question -> CompletableFuture.completedFuture(own().encode()));
+        host.serve(REPORT, _ -> peers.tasks().startOnDisk(() -> own().encode()));
     }
 
-    /** Asks all nodes. May wait for the disk, but not for them. */
-    CompletableFuture<Picture> take() {
-        return take(List.of());
+    /** Returns the nodes of the cluster. May wait for the disk. */
+    public List<String> members() {
+        return members(peers.tasks().onDisk(this::own));
     }
 
-    /** @param further nodes of the cluster that the root may lack for a moment */
-    CompletableFuture<Picture> take(List<String> further) {
+    private static List<String> members(NodeReport own) {
+        return Objects.requireNonNull(own.replicas().get(Descriptor.ROOT)).memberNodes();
+    }
+
+    /** Asks all nodes, and waits for them. */
+    public ShardList list() {
+        Picture picture = Tasks.join(sharedPicture());
+        return ShardList.of(keeper.catalogue(), picture);
+    }
+
+    private synchronized CompletableFuture<Picture> sharedPicture() {
+        if (listing == null || listing.isDone()) {
+            listing = peers.tasks().start(() -> take(List.of()));
+        }
+        return listing;
+    }
+
+    /**
+     * Asks all nodes, and waits for them.
+     *
+     * @param further nodes of the cluster that the root may lack for a moment
+     */
+    Picture take(List<String> further) {
         long nowMicros = root(host).timeMicros();
-        NodeReport own = own();
-        List<String> members =
-                Objects.requireNonNull(own.replicas().get(Descriptor.ROOT)).memberNodes();
-        List<String> nodes =
-                Stream.concat(members.stream(), further.stream()).distinct().toList();
-        Map<String, NodeReport> reports = new ConcurrentHashMap<>(Map.of(host.node(), own));
+        NodeReport own = peers.tasks().onDisk(this::own);
+        List<String> nodes = Stream.concat(members(own).stream(), further.stream())
+                .distinct()
+                .toList();
         silent.retainAll(nodes);
-        CompletableFuture<?>[] answers = nodes.stream()
-                .filter(node -> !node.equals(host.node()))
-                .map(node -> ask(node, reports))
-                .toArray(CompletableFuture<?>[]::new);
-        return CompletableFuture.allOf(answers)
-                .thenApply(_ -> inLatestEpochs(new Picture(nodes, Map.copyOf(reports), nowMicros)));
+        Map<String, NodeReport> reports = new ConcurrentHashMap<>(Map.of(host.node(), own));
+        List<Map.Entry<Deadline, CompletableFuture<?>>> calls = new ArrayList<>();
+        for (String node : nodes) {
+            if (!node.equals(host.node())) {
+                Deadline patience = peers.in(silent.contains(node) ? SILENT_MILLIS : ANSWER_MILLIS);
+                calls.add(Map.entry(patience, ask(node, reports)));
+            }
+        }
+        calls.forEach(call -> call.getKey().await(call.getValue()));
+        Picture picture = new Picture(nodes, Map.copyOf(reports), nowMicros);
+        return peers.tasks().onDisk(() -> inLatestEpochs(picture));
     }
 
     /** No decision may rest on a replica from before a recovery, or be made by such a root. */
@@ -104,17 +136,15 @@ final class Survey {
         return picture;
     }
 
+    /** A late answer still ends the silence. */
     private CompletableFuture<Boolean> ask(String node, Map<String, NodeReport> reports) {
-        long patienceMillis = silent.contains(node) ? SILENT_MILLIS : ANSWER_MILLIS;
-        return calls.call(node, MessageIds.SHARD_REPORT, NodeCalls.NOTHING, ANSWER_MILLIS)
+        return peers.send(node, ShardHost.NODE, REPORT, Empty.EMPTY, Tenant.SYSTEM, peers.in(ANSWER_MILLIS))
                 .thenAccept(body -> reports.put(node, NodeReport.decode(node, body)))
-                .handle((_, failure) -> failure == null ? silent.remove(node) : silent.add(node))
-                .copy() // A late answer still ends the silence.
-                .completeOnTimeout(false, patienceMillis, TimeUnit.MILLISECONDS);
+                .handle((_, failure) -> failure == null ? silent.remove(node) : silent.add(node));
     }
 
     /** Returns the replica of the root, or throws. */
-    static ShardReplica root(ShardHost host) {
+    public static ShardReplica root(ShardHost host) {
         ShardReplica root = host.replica(Descriptor.ROOT);
         if (root == null) {
             throw starting(host);
@@ -127,7 +157,7 @@ final class Survey {
     }
 
     /** Reads the parents before it lists the children. So the child of a split that is passed is in the report. */
-    NodeReport own() {
+    private NodeReport own() {
         ShardReplica root = root(host);
         List<ShardReplica> open = new ArrayList<>(host.replicas());
         open.add(root);

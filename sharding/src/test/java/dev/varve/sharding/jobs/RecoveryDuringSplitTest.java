@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Write;
 import dev.varve.replication.node.Survivor;
+import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.testkit.Seeds;

@@ -14,6 +14,7 @@ import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.node.ReplicaReport;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
@@ -168,7 +169,7 @@ class RecoveryTest {
                 new PreparedRow(new AttemptId(1, 1000, 1), List.of(bytes("prepared")), List.of(), Slice.EMPTY);
         cluster.until("shard 2 has a prepared row", () -> {
             ShardReplica leader = cluster.awaitLeader(2);
-            return NodeCalls.ended(done -> leader.writeRows(
+            return Tasks.future(done -> leader.writeRows(
                             leader.leadingTerm(),
                             frames -> frames.add(
                                     FrameKind.PUT, true, Frames.SYSTEM, PreparedRow.key(row.attempt()), row.encode()),

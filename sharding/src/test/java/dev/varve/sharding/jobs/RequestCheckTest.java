@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.commands.Sender;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.jobs.Request.Wish;

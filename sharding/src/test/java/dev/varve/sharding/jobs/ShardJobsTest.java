@@ -15,6 +15,8 @@ import dev.varve.commands.users.UserChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.sharding.Shards;
+import dev.varve.sharding.admin.ShardAdmin;
+import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.Job.Step;
 import dev.varve.storage.StoreException.Kind;
@@ -118,7 +120,7 @@ class ShardJobsTest {
             assertThat(cluster.awaitLeader(0).level()).isLessThan(ClusterLevel.SHARDS);
 
             assertOneSucceeds(cluster, admin -> admin.enable(3, ADMIN, soon()));
-            assertThat(cluster.awaitLeader(0).level()).isEqualTo(ShardAdmin.LEVEL);
+            assertThat(cluster.awaitLeader(0).level()).isEqualTo(Catalogue.LEVEL);
             assertOneSucceeds(cluster, admin -> admin.splitAt(bytes("m"), ADMIN, soon()));
             assertThat(refusal(cluster.admin("c").splitAt(new byte[5000], ADMIN, soon())))
                     .hasMessageContaining("the limit is 4096");

@@ -16,6 +16,7 @@ import dev.varve.commands.operations.Result;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.Shards;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Frames;
@@ -169,7 +170,7 @@ class ShardLevelTest {
         cluster.stop(List.of("c"));
         cluster.until("shard 2 has the level", () -> {
             ShardReplica leader = cluster.awaitLeader(2);
-            return NodeCalls.ended(
+            return Tasks.future(
                             done -> leader.writeRows(leader.leadingTerm(), rows -> ClusterLevel.add(rows, NEW), done))
                     .handle((_, failure) -> failure == null)
                     .join();

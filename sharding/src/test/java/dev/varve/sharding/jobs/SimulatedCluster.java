@@ -17,7 +17,9 @@ import dev.varve.replication.members.NodeProfile;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.Shards;
+import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.storage.StoreException;
@@ -378,7 +380,7 @@ final class SimulatedCluster implements AutoCloseable {
             if (replica == null) {
                 return null;
             }
-            return NodeCalls.ended(done -> replica.awaitCurrent(Consistency.LINEARIZABLE, System.nanoTime(), done))
+            return Tasks.future(done -> replica.awaitCurrent(Consistency.LINEARIZABLE, System.nanoTime(), done))
                     .<@Nullable ShardReplica>handle((_, failure) -> failure == null ? replica : null)
                     .join();
         });
@@ -447,7 +449,7 @@ final class SimulatedCluster implements AutoCloseable {
     static StoreException refusal(CompletableFuture<?> request) {
         Throwable failure = request.handle((_, cause) -> cause).join();
         assertThat(failure).as("the failure of the request").isNotNull();
-        return NodeCalls.reason(Objects.requireNonNull(failure));
+        return Tasks.reason(Objects.requireNonNull(failure));
     }
 
     /** Leaders wait for successors that never come. The test goes on meanwhile. */

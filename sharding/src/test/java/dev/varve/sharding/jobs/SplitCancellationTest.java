@@ -16,6 +16,8 @@ import dev.varve.commands.shards.Slice;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.User;
 import dev.varve.replication.members.MemberChange;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.Job.Step;
@@ -137,7 +139,7 @@ class SplitCancellationTest {
             // The next leader of the root does not know which orders are under way.
             Job first = stuckSplit(cluster);
             Sender operator = new Sender(User.ADMIN_SECRET, 0, 0);
-            NodeCalls.ended(done -> cluster.node("a").change(MemberChange.TRANSFER, null, operator, soon(), done))
+            Tasks.future(done -> cluster.node("a").change(MemberChange.TRANSFER, null, operator, soon(), done))
                     .join();
             cluster.admin("b").cancel(first.number(), SYSTEM, soon()).join();
             assertThat(cluster.admin("b").await(first.number(), soon()).join().step())
@@ -185,8 +187,8 @@ class SplitCancellationTest {
     private static CompletableFuture<byte[]> sendLate(SimulatedCluster cluster, Job job) {
         String leader = cluster.awaitLeader(1).transport().identity().node();
         Order order = new Order.Split(leader, 1, 1, job.key(), job.child());
-        return new NodeCalls(cluster.node(leader.equals("a") ? "b" : "a").shards(), Runnable::run)
-                .call(leader, order.message(), order.encode(), 10_000);
+        Peers peers = cluster.node(leader.equals("a") ? "b" : "a").shards().peers();
+        return peers.tasks().start(() -> peers.call(leader, 0, order.message(), order, peers.in(10_000)));
     }
 
     @Test

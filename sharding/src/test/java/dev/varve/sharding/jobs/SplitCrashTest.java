@@ -12,6 +12,8 @@ import dev.varve.commands.Command;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.Write;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.rpc.Tasks;
+import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
@@ -246,7 +248,7 @@ class SplitCrashTest {
         newCluster(3);
         afterJob = () -> cluster.until("the child has lost its request rows", () -> {
             ShardReplica child = cluster.awaitLeader(2);
-            return NodeCalls.ended(done -> child.writeRows(
+            return Tasks.future(done -> child.writeRows(
                             child.leadingTerm(),
                             frames -> frames.add(
                                     FrameKind.RANGE_DELETE, true, Frames.SYSTEM, new byte[] {1}, new byte[] {2}),

@@ -1,17 +1,23 @@
-package dev.varve.sharding.jobs;
+package dev.varve.sharding.admin;
 
 import dev.varve.commands.Sender;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.rpc.Peers;
 import dev.varve.sharding.catalogue.CatalogueRows;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.MapKeeper;
+import dev.varve.sharding.jobs.BalancerChange;
+import dev.varve.sharding.jobs.JobHandlers;
+import dev.varve.sharding.jobs.JobListener;
+import dev.varve.sharding.jobs.RecoveryPlan;
 import dev.varve.sharding.jobs.Request.Wish;
+import dev.varve.sharding.jobs.RequestCheck;
+import dev.varve.sharding.jobs.ShardList;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,13 +31,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ShardAdmin {
 
-    /** The level that enabling raises. Each shard inherits it, so that no command has to raise the level of a shard. */
-    public static final int LEVEL = ClusterLevel.MORE_REDIS;
+    private final @Nullable Node node;
 
-    private final @Nullable JobDesk desk;
+    /** The parts that a single server lacks. */
+    private record Node(Peers peers, MapKeeper keeper, JobRequests requests, Recovery recovery) {}
 
-    private ShardAdmin(@Nullable JobDesk desk) {
-        this.desk = desk;
+    private ShardAdmin(@Nullable Node node) {
+        this.node = node;
     }
 
     /** Returns calls that refuse every change. */
@@ -43,19 +49,14 @@ public final class ShardAdmin {
      * Lets a node take requests and orders, and run the jobs while it leads the root.
      *
      * @param keeper follows the host already
-     * @param blocking runs tasks that may wait for the disk
      * @param zone that of the node, or empty
      */
     public static ShardAdmin start(
-            ShardHost host,
-            MapKeeper keeper,
-            Environment environment,
-            Executor blocking,
-            String zone,
-            JobListener listener) {
-        JobDesk desk = new JobDesk(host, keeper, environment, blocking, zone, listener);
-        desk.open();
-        return new ShardAdmin(desk);
+            ShardHost host, MapKeeper keeper, Environment environment, String zone, JobListener listener) {
+        JobHandlers jobs = new JobHandlers(host, keeper, environment, zone, listener);
+        JobRequests requests = new JobRequests(host, keeper, jobs, environment.random());
+        Recovery recovery = new Recovery(host, keeper, jobs, requests, environment.random());
+        return new ShardAdmin(new Node(host.peers(), keeper, requests, recovery));
     }
 
     /**
@@ -117,7 +118,7 @@ public final class ShardAdmin {
      */
     public CompletableFuture<RecoveryPlan> recover(
             int shard, @Nullable String from, boolean confirmed, Sender sender, long deadlineNanos) {
-        return desk == null ? single() : desk.recovery.recover(shard, from, confirmed, sender, deadlineNanos);
+        return run(sender, node -> node.recovery.recover(shard, from, confirmed, sender, node.peers.at(deadlineNanos)));
     }
 
     /** Forbids splits between the keys that begin with a prefix. */
@@ -132,12 +133,14 @@ public final class ShardAdmin {
 
     /** Returns a job once this node knows that it has ended, or as it is at the deadline. */
     public CompletableFuture<Job> await(long job, long deadlineNanos) {
-        return desk == null ? single() : desk.await(job, deadlineNanos);
+        return run(Sender.SYSTEM, node -> node.requests.await(job, node.peers.at(deadlineNanos)));
     }
 
     /** Asks all nodes, for a few seconds at most. Needs no leader, checks no rights, and sends nothing if unsharded. */
     public CompletableFuture<ShardList> list() {
-        return desk == null ? CompletableFuture.completedFuture(ShardList.EMPTY) : desk.list();
+        return node == null || !node.keeper.catalogue().isEnabled()
+                ? CompletableFuture.completedFuture(ShardList.EMPTY)
+                : run(Sender.SYSTEM, node -> node.requests.list());
     }
 
     private CompletableFuture<Job> job(Wish wish, Sender sender, long deadlineNanos) {
@@ -145,10 +148,14 @@ public final class ShardAdmin {
     }
 
     private CompletableFuture<byte[]> request(Wish wish, Sender sender, long deadlineNanos) {
-        return desk == null ? single() : desk.request(wish, sender, deadlineNanos);
+        return run(sender, node -> node.requests.send(wish, sender, node.peers.at(deadlineNanos)));
     }
 
-    private static <T> CompletableFuture<T> single() {
+    private <T> CompletableFuture<T> run(Sender sender, Function<Node, T> task) {
+        Node parts = node;
+        if (parts != null) {
+            return parts.peers.tasks().start(sender.tenant(), () -> task.apply(parts));
+        }
         return CompletableFuture.failedFuture(RequestCheck.invalid(
                 "a single server cannot have shards", "Run a cluster of at least three nodes, with --peers"));
     }

@@ -1,0 +1,77 @@
+package dev.varve.replication.rpc;
+
+import dev.varve.commands.Outcome;
+import dev.varve.replication.messages.BodyReader;
+import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.messages.CommandCodec;
+import java.util.function.BiFunction;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The bytes of a request or an answer.
+ *
+ * @param decoder throws an {@link IllegalArgumentException} for malformed bytes. For the bytes of a failure it throws
+ *     that failure
+ * @param failures encodes what a handler has thrown. Without it the caller learns only that the outcome is unknown
+ */
+public record Codec<T>(
+        Function<T, byte[]> encoder,
+        Function<byte[], T> decoder,
+        @Nullable Function<RuntimeException, byte[]> failures) {
+
+    public static final Codec<byte[]> BYTES = of(bytes -> bytes, bytes -> bytes);
+
+    public static final Codec<Empty> EMPTY = of(_ -> new byte[0], _ -> Empty.EMPTY);
+
+    /** An answer that is a success or a failure, in the bytes of an {@link Outcome}. */
+    public static final Codec<Empty> OUTCOME = new Codec<>(
+            _ -> CommandCodec.encode(new Outcome.Committed(0)),
+            Codec::decodeOutcome,
+            failure -> CommandCodec.encode(new Outcome.Failed(Tasks.reason(failure))));
+
+    private static final int EXPECTED_BYTES = 64;
+    private static final int ANSWER = 0;
+    private static final int FAILURE = 1;
+
+    public static <T> Codec<T> of(Function<T, byte[]> encoder, Function<byte[], T> decoder) {
+        return new Codec<>(encoder, decoder, null);
+    }
+
+    /** Returns a codec that writes and reads field by field. */
+    public static <T> Codec<T> ofFields(BiFunction<BodyWriter, T, BodyWriter> writer, Function<BodyReader, T> reader) {
+        return of(
+                value -> writer.apply(new BodyWriter(EXPECTED_BYTES), value).bytes(),
+                body -> reader.apply(new BodyReader(body)));
+    }
+
+    /** Returns a codec for an answer that has either such a value, or the failure of the handler. */
+    public Codec<T> orFailure() {
+        return new Codec<>(
+                value -> tagged(ANSWER, encoder.apply(value)),
+                body -> {
+                    BodyReader in = new BodyReader(body);
+                    boolean failed = in.u8() == FAILURE;
+                    byte[] contents = in.longBytes();
+                    if (failed) {
+                        var _ = decodeOutcome(contents);
+                    }
+                    return decoder.apply(contents);
+                },
+                failure -> tagged(FAILURE, CommandCodec.encode(new Outcome.Failed(Tasks.reason(failure)))));
+    }
+
+    private static byte[] tagged(int tag, byte[] contents) {
+        return new BodyWriter(1 + Integer.BYTES + contents.length)
+                .u8(tag)
+                .longBytes(contents)
+                .bytes();
+    }
+
+    private static Empty decodeOutcome(byte[] body) {
+        if (CommandCodec.decodeAnswer(body) instanceof Outcome.Failed failed) {
+            throw failed.failure();
+        }
+        return Empty.EMPTY;
+    }
+}

@@ -1,0 +1,6 @@
+package dev.varve.replication.rpc;
+
+/** A request, answer or result without contents. */
+public enum Empty {
+    EMPTY
+}

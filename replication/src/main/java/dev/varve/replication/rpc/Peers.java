@@ -1,0 +1,294 @@
+package dev.varve.replication.rpc;
+
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.transport.RaftTransport;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.io.Ticker;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.OptionalInt;
+import java.util.SequencedMap;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Calls {@linkplain #call one node}, {@linkplain #leader the leader} of a group, {@linkplain #anyReplica any replica}
+ * of a shard, or {@linkplain #all many nodes}. Shard 0 stands for the root and for a node itself. This node is called
+ * like any other, but without bytes.
+ *
+ * <p>These methods wait, so a {@linkplain Tasks task} calls them. They throw what the handler has thrown, or a
+ * {@link StoreException} of one of these kinds:
+ *
+ * <ul>
+ *   <li>{@code NO_LEADER}: no handler has got the request.
+ *   <li>{@code OVERLOADED}: it was not sent, since the task's tenant has its share of the calls.
+ *   <li>{@code UNSUPPORTED_VERSION}: it was not sent, since the node is too old for it.
+ *   <li>{@code OUTCOME_UNKNOWN}: it may have arrived, but there is no readable answer.
+ * </ul>
+ *
+ * <p>Thread-safe.
+ */
+public final class Peers {
+
+    private final Directory directory;
+    private final Ticker ticker;
+    private final Tasks tasks;
+    private final CallPlaces places = new CallPlaces();
+
+    /** The nodes that have not answered their last call for a replica. They are asked last. */
+    private final Set<String> silent = ConcurrentHashMap.newKeySet();
+
+    /** An answer, with the node that has given it. */
+    public record Answered<A>(String node, A value) {}
+
+    /** What some nodes have answered, and why the others have not. Both maps are in the order of the calls. */
+    public record Answers<A>(SequencedMap<String, A> values, SequencedMap<String, RuntimeException> failures) {
+
+        private Answers() {
+            this(new LinkedHashMap<>(), new LinkedHashMap<>());
+        }
+    }
+
+    public Peers(Directory directory, Ticker ticker, Tasks tasks) {
+        this.directory = directory;
+        this.ticker = ticker;
+        this.tasks = tasks;
+    }
+
+    /** Returns the name of this node. */
+    public String node() {
+        return directory.node();
+    }
+
+    public Tasks tasks() {
+        return tasks;
+    }
+
+    /** Returns the places for calls, which the locks of reads also take. */
+    public CallPlaces places() {
+        return places;
+    }
+
+    /** Returns the deadline at a time of the node's ticker. */
+    public Deadline at(long nanos) {
+        return new Deadline(ticker, nanos);
+    }
+
+    /** Returns the deadline so long from now. */
+    public Deadline in(long millis) {
+        return Deadline.in(ticker, millis);
+    }
+
+    // ---- One node ----
+
+    /** Calls one node, once. It waits for a free place among the calls. */
+    public <Q, A> A call(String node, int shard, Rpc<Q, A> rpc, Q request, Deadline deadline) {
+        CompletableFuture<A> answer = begin(node, shard, rpc, request, deadline);
+        // The transport ends a call to another node, and knows whether it was sent.
+        if (node.equals(node()) && !deadline.await(answer)) {
+            throw new StoreException(Kind.OUTCOME_UNKNOWN, "node '" + node + "' has not answered in time");
+        }
+        return Tasks.join(answer);
+    }
+
+    private <Q, A> CompletableFuture<A> begin(String node, int shard, Rpc<Q, A> rpc, Q request, Deadline deadline) {
+        Backoff backoff = new Backoff(deadline);
+        while (true) {
+            try {
+                return sendOrThrow(node, shard, rpc, request, Tasks.tenant(), deadline);
+            } catch (StoreException e) {
+                if (e.kind() != Kind.OVERLOADED) {
+                    throw e;
+                }
+                backoff.pauseOrThrow(e);
+            }
+        }
+    }
+
+    /**
+     * Like {@link #call}, for a caller that does not wait. The result completes on any thread. The deadline does not
+     * end a call to this node. Never blocks.
+     */
+    public <Q, A> CompletableFuture<A> send(
+            String node, int shard, Rpc<Q, A> rpc, Q request, Tenant tenant, Deadline deadline) {
+        try {
+            return sendOrThrow(node, shard, rpc, request, tenant, deadline);
+        } catch (StoreException e) {
+            return CompletableFuture.failedFuture(e);
+        }
+    }
+
+    @SuppressWarnings("unchecked") // A number belongs to one message.
+    private <Q, A> CompletableFuture<A> sendOrThrow(
+            String node, int shard, Rpc<Q, A> rpc, Q request, Tenant tenant, Deadline deadline) {
+        RaftTransport transport = directory.transport(shard, rpc.number());
+        if (Thread.currentThread().isInterrupted()) {
+            throw new StoreException(Kind.NO_LEADER, "the request was given up, or the node is stopping");
+        } else if (node.equals(node())) {
+            if (transport.ownHandler(rpc.number()) instanceof Rpc.Served<?, ?> served) {
+                return ((Rpc.Served<Q, A>) served).run(request);
+            }
+            throw new StoreException(Kind.NO_LEADER, "node '" + node + "' runs no replica of " + name(shard));
+        }
+        requireKnown(node, rpc.number());
+        byte[] body = rpc.request().encoder().apply(request);
+        Runnable free = places.tryTake(node, shard, tenant, body.length);
+        if (free == null) {
+            throw new StoreException(
+                    Kind.OVERLOADED,
+                    "too many calls of this node wait for " + (shard == 0 ? "node '" + node + "'" : name(shard)));
+        }
+        return new RemoteCall<>(transport, node, rpc, deadline, free).send(body);
+    }
+
+    private void requireKnown(String node, int message) {
+        if (!MessageIds.isKnownToAll(message)) {
+            OptionalInt newest = directory.newestMessage(node);
+            if (newest.isEmpty()) {
+                throw new StoreException(Kind.NO_LEADER, "node '" + node + "' has not reported its version yet");
+            } else if (newest.getAsInt() < message) {
+                throw new StoreException(
+                        Kind.UNSUPPORTED_VERSION, "node '" + node + "' is too old for this request; upgrade it");
+            }
+        }
+    }
+
+    private static String name(int shard) {
+        return shard == 0 ? "the root" : "shard " + shard;
+    }
+
+    // ---- The leader ----
+
+    /** Calls the leader of a group. After a failure that {@linkplain Rpc#mayPass may pass} it tries again. */
+    public <Q, A> A leader(int shard, Rpc<Q, A> rpc, Q request, Deadline deadline) {
+        Backoff backoff = new Backoff(deadline);
+        while (true) {
+            try {
+                return leaderOnce(shard, rpc, request, deadline);
+            } catch (RuntimeException e) {
+                if (!rpc.mayPass().test(e)) {
+                    throw e;
+                }
+                backoff.pauseOrThrow(e);
+            }
+        }
+    }
+
+    /** Makes one attempt of {@link #leader}, for a caller that has more to do between two attempts. */
+    public <Q, A> A leaderOnce(int shard, Rpc<Q, A> rpc, Q request, Deadline deadline) {
+        String leader = directory.leader(shard);
+        if (leader == null) {
+            throw new StoreException(
+                    Kind.NO_LEADER,
+                    "no leader" + (shard == 0 ? "" : " of " + name(shard)) + " is known; nothing was changed");
+        }
+        try {
+            return call(leader, shard, rpc, request, deadline);
+        } catch (RuntimeException e) {
+            if (rpc.mayPass().test(e)) {
+                directory.doubt(shard);
+            }
+            throw e;
+        }
+    }
+
+    // ---- Any replica ----
+
+    /** Calls the replicas of a shard {@linkplain #inTurn in turn}, again and again, until one answers. */
+    public <Q, A> Answered<A> anyReplica(int shard, Rpc<Q, A> rpc, Q request, Deadline deadline) {
+        Backoff backoff = new Backoff(deadline);
+        while (true) {
+            Answers<A> round = inTurn(shard, rpc, request, deadline, Long.MAX_VALUE);
+            Map.Entry<String, A> answer = round.values.firstEntry();
+            if (answer != null) {
+                return new Answered<>(answer.getKey(), answer.getValue());
+            }
+            Map.Entry<String, RuntimeException> last = round.failures.lastEntry();
+            backoff.pauseOrThrow(
+                    last != null
+                            ? last.getValue()
+                            : new StoreException(Kind.NO_LEADER, "no replica of " + name(shard) + " is known"));
+        }
+    }
+
+    /**
+     * Calls each replica of a shard once, until one answers: this node's, then the leader, then the others. Throws a
+     * failure unless it {@linkplain Rpc#mayPass may pass}.
+     *
+     * @param millisEach the most time that one replica gets
+     * @return at most one value
+     */
+    public <Q, A> Answers<A> inTurn(int shard, Rpc<Q, A> rpc, Q request, Deadline deadline, long millisEach) {
+        Answers<A> round = new Answers<>();
+        for (String node : candidates(shard, rpc)) {
+            try {
+                round.values.put(node, call(node, shard, rpc, request, deadline.atMost(millisEach)));
+                silent.remove(node);
+                return round;
+            } catch (RuntimeException e) {
+                if (!rpc.mayPass().test(e)) {
+                    throw e;
+                }
+                round.failures.put(node, e);
+                if (deadline.hasPassed()) {
+                    break;
+                } else if (e instanceof StoreException known && known.outcomeUnknown()) {
+                    silent.add(node);
+                }
+                directory.doubt(shard);
+            }
+        }
+        return round;
+    }
+
+    /** The leader needs no message for its ReadIndex round. Otherwise the nodes spread their calls. */
+    private List<String> candidates(int shard, Rpc<?, ?> rpc) {
+        List<String> nodes = new ArrayList<>(directory.replicas(shard));
+        Collections.rotate(nodes, node().hashCode() + shard);
+        String leader = directory.leader(shard);
+        if (leader != null) {
+            nodes.remove(leader);
+            nodes.addFirst(leader);
+        }
+        nodes.remove(node());
+        nodes.sort(Comparator.comparing(silent::contains));
+        if (directory.transport(shard, rpc.number()).ownHandler(rpc.number()) != null) {
+            nodes.addFirst(node());
+        }
+        return nodes;
+    }
+
+    /** Waits until this node has the users that an answer has seen, given as a revision of the root. */
+    public void awaitUsers(long revision, Deadline deadline) {
+        Tasks.await(done -> directory.awaitUsers(revision, deadline.nanos(), done));
+    }
+
+    // ---- Many nodes ----
+
+    /** Calls some nodes side by side, once, and waits for all of them. */
+    public <Q, A> Answers<A> all(Collection<String> nodes, int shard, Rpc<Q, A> rpc, Q request, Deadline deadline) {
+        List<Answers<A>> each = tasks.inParallel(nodes, node -> {
+            Answers<A> one = new Answers<>();
+            try {
+                one.values.put(node, call(node, shard, rpc, request, deadline));
+            } catch (RuntimeException e) {
+                one.failures.put(node, e);
+            }
+            return one;
+        });
+        Answers<A> all = new Answers<>();
+        for (Answers<A> one : each) {
+            all.values.putAll(one.values);
+            all.failures.putAll(one.failures);
+        }
+        return all;
+    }
+}

@@ -1,0 +1,289 @@
+package dev.varve.sharding.admin;
+
+import dev.varve.commands.Sender;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.messages.BodyReader;
+import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.Survivor;
+import dev.varve.replication.rpc.Backoff;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Deadline;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Rpc;
+import dev.varve.replication.rpc.Tasks;
+import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.catalogue.MapKeeper;
+import dev.varve.sharding.catalogue.ShardMap;
+import dev.varve.sharding.jobs.JobHandlers;
+import dev.varve.sharding.jobs.Order;
+import dev.varve.sharding.jobs.RecoveryCheck;
+import dev.varve.sharding.jobs.RecoveryPlan;
+import dev.varve.sharding.jobs.Request;
+import dev.varve.sharding.jobs.RequestCheck;
+import dev.varve.sharding.jobs.Survey;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.io.IoErrors;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.random.RandomGenerator;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Recovers a group that has lost its majority, for the operator who has asked this node.
+ *
+ * <ol>
+ *   <li>It asks all nodes for their replicas of the group, and {@link RecoveryCheck} makes the plan.
+ *   <li>It reserves the epoch. For a shard the root's leader writes it into the catalogue, which closes all replicas.
+ *       For the root each node that answers grants it to one survivor.
+ *   <li>It orders the survivor to enter the epoch. For a shard the root's leader repeats that order, if need be.
+ *   <li>It waits until the survivor leads. The other nodes must also have fetched a recovered root: they close their
+ *       ports for that, and the recovery of a shard would meanwhile take them for lost.
+ * </ol>
+ *
+ * <p>Thread-safe.
+ */
+final class Recovery {
+
+    /** A question to one node. */
+    sealed interface Question {
+        /** Asks for the node's replica of a group. The answer has a {@link Survivor}, or no bytes. */
+        record Inspect(int shard) implements Question {}
+
+        /** Asks to grant an epoch of the root to the replica on one node. */
+        record Claim(int epoch, String node) implements Question {}
+    }
+
+    static final Rpc<Question, byte[]> CALL =
+            Rpc.of(MessageIds.SHARD_RECOVERY, Codec.ofFields(Recovery::write, Recovery::read), Codec.BYTES.orFailure());
+
+    private static final byte[] NOTHING = {};
+    private static final long ANSWER_MILLIS = 3000;
+
+    /** By this time the survivor of a claim has restarted, and the check refuses a second recovery. */
+    private static final long CLAIM_MILLIS = 30_000;
+
+    private final ShardHost host;
+    private final Peers peers;
+    private final MapKeeper keeper;
+    private final JobHandlers jobs;
+    private final JobRequests requests;
+    private final RandomGenerator random;
+
+    /** The last claim to the root that this node has granted. Guarded by the monitor. */
+    private @Nullable Grant granted;
+
+    private record Grant(Question.Claim claim, Deadline end) {}
+
+    /** A plan, with the nodes that have a replica of its group. */
+    private record Found(RecoveryPlan plan, Set<String> nodes) {}
+
+    Recovery(ShardHost host, MapKeeper keeper, JobHandlers jobs, JobRequests requests, RandomGenerator random) {
+        this.host = host;
+        this.peers = host.peers();
+        this.keeper = keeper;
+        this.jobs = jobs;
+        this.requests = requests;
+        this.random = random;
+        host.serve(CALL, question -> peers.tasks().startOnDisk(() -> answer(question)));
+    }
+
+    /** See {@link ShardAdmin#recover}. Waits. */
+    RecoveryPlan recover(int shard, @Nullable String from, boolean confirmed, Sender sender, Deadline deadline) {
+        if (from == null && confirmed) {
+            throw RequestCheck.invalid(
+                    "a recovery must name its node", "Check it first, and then name the node of that plan");
+        }
+        Found found = plan(shard, from, sender, JobRequests.patience(deadline));
+        if (confirmed) {
+            Survivor survivor = found.plan.survivor();
+            String member = MessageIds.newMember(survivor.node(), random);
+            int epoch = found.plan.epoch();
+            if (shard == Descriptor.ROOT) {
+                claim(new Question.Claim(epoch, survivor.node()), found.nodes);
+            } else {
+                Catalogue.Listed row = new Catalogue.Listed(survivor.descriptor(), List.of(member), epoch);
+                var _ = requests.send(new Request.Wish.Recover(row), sender, deadline);
+            }
+            // The last attempt must end before the deadline, so that the operator learns what is missing.
+            enter(
+                    new Order.Recover(survivor.node(), shard, epoch, survivor.member(), member),
+                    shard == Descriptor.ROOT ? found.nodes : Set.of(survivor.node()),
+                    deadline.minus(ANSWER_MILLIS));
+        }
+        return found.plan;
+    }
+
+    private Found plan(int shard, @Nullable String from, Sender sender, Deadline patience) {
+        Backoff backoff = new Backoff(patience);
+        while (true) {
+            try {
+                return planOnce(shard, from, sender, patience);
+            } catch (StoreException e) {
+                if (e.kind() != Kind.OVERLOADED && e.kind() != Kind.NO_LEADER) {
+                    throw e;
+                }
+                backoff.pauseOrThrow(e);
+            }
+        }
+    }
+
+    private Found planOnce(int shard, @Nullable String from, Sender sender, Deadline patience) {
+        peers.tasks().runOnDisk(() -> jobs.checkRights(sender));
+        // The plan for a whole cluster is made before its root is recovered.
+        boolean isPreview = from == null && Survey.root(host).leader() == null;
+        if (shard != Descriptor.ROOT && !isPreview && keeper.catalogue().isEnabled()) {
+            awaitRoot(patience);
+        }
+        ShardMap map = keeper.map();
+        // A recovered root promotes its learners, and lacks each of them for a moment.
+        List<String> nodes = Stream.concat(jobs.survey().members().stream(), map.nodes(shard).stream())
+                .distinct()
+                .toList();
+        // A root without a leader may have yet to apply the rows of the newest shards.
+        RecoveryCheck.checkBasics(isPreview ? Descriptor.ROOT : shard, from, map.catalogue(), nodes);
+        Map<String, Survivor> survivors = inspect(nodes, shard);
+        String chosen = from == null ? RecoveryCheck.best(survivors, host.node()) : from;
+        return new Found(
+                RecoveryCheck.plan(shard, chosen, survivors, children(shard, map, nodes), map.catalogue()),
+                survivors.keySet());
+    }
+
+    private void awaitRoot(Deadline patience) {
+        try {
+            var _ = Tasks.join(requests.current(patience));
+        } catch (StoreException e) {
+            throw new StoreException(
+                    patience.leftMillis() > Backoff.PAUSE_MILLIS_MAX ? Kind.NO_LEADER : Kind.BLOCKED,
+                    "the root has no leader; nothing was changed. Start most of its voters. If they are lost for good,"
+                            + " first run 'varve shards recover 0'",
+                    e);
+        }
+    }
+
+    /** The child of a running split counts once the job has seen the split, or a node has the child. */
+    private Set<Integer> children(int shard, ShardMap map, List<String> nodes) {
+        Set<Integer> children = new TreeSet<>();
+        ShardMap.Shard known = map.shard(shard);
+        if (known != null) {
+            known.descriptor().children().forEach(child -> children.add(child.id()));
+        }
+        Job job = map.catalogue().jobOf(shard);
+        if (job != null && job.child() != 0 && job.child() != shard) {
+            boolean isSeen = job.step() != Job.Step.FLUSH && job.step() != Job.Step.WRITE;
+            if (isSeen || !inspect(nodes, job.child()).isEmpty()) {
+                children.add(job.child());
+            }
+        }
+        return children;
+    }
+
+    /** Returns the usable replicas of a group by their nodes. Fails while one is being opened. */
+    private Map<String, Survivor> inspect(Collection<String> nodes, int shard) {
+        Peers.Answers<byte[]> answers =
+                peers.all(nodes, ShardHost.NODE, CALL, new Question.Inspect(shard), peers.in(ANSWER_MILLIS));
+        answers.failures().forEach((node, failure) -> {
+            if (Tasks.reason(failure).kind() == Kind.OVERLOADED) {
+                throw RecoveryCheck.later(
+                        "node '" + node + "' cannot report on its replica yet: " + failure.getMessage());
+            }
+        });
+        Map<String, Survivor> found = new TreeMap<>();
+        answers.values().forEach((node, body) -> {
+            if (body.length > 0) {
+                found.put(node, Survivor.decode(body));
+            }
+        });
+        return found;
+    }
+
+    /** All claimants ask in the order of the names, so one of them gets all nodes. */
+    private void claim(Question.Claim claim, Set<String> nodes) {
+        try {
+            for (String node : new TreeSet<>(nodes)) {
+                var _ = peers.call(node, ShardHost.NODE, CALL, claim, peers.in(ANSWER_MILLIS));
+            }
+        } catch (StoreException e) {
+            throw e.kind() == Kind.BLOCKED ? e : RecoveryCheck.later(e.getMessage());
+        }
+    }
+
+    /** Repeats the order until the survivor leads, and some nodes are in its epoch. */
+    private void enter(Order.Recover order, Set<String> awaited, Deadline deadline) {
+        Backoff backoff = new Backoff(deadline);
+        while (true) {
+            try {
+                var _ = peers.call(order.node(), ShardHost.NODE, Order.CALL, order, peers.in(ANSWER_MILLIS));
+                Map<String, Survivor> now = inspect(awaited, order.shard());
+                for (String node : awaited) {
+                    Survivor replica = now.get(node);
+                    if (replica == null || replica.epoch() < order.epoch()) {
+                        throw new StoreException(Kind.NO_LEADER, "node '" + node + "' is not in the new epoch yet");
+                    }
+                }
+                if (now.values().stream().anyMatch(Survivor::leads)) {
+                    return;
+                }
+                throw new StoreException(Kind.NO_LEADER, "node '" + order.node() + "' does not lead yet");
+            } catch (StoreException e) {
+                backoff.pauseOrThrow(new StoreException(
+                        Kind.OUTCOME_UNKNOWN,
+                        "the recovery of " + RecoveryCheck.name(order.shard()) + " was ordered, but has not ended: "
+                                + e.getMessage().replaceFirst("; nothing was changed.*", ""),
+                        e));
+            }
+        }
+    }
+
+    // ---- Answers to other nodes ----
+
+    private byte[] answer(Question question) {
+        return switch (question) {
+            case Question.Inspect(int shard) -> inspectOwn(shard);
+            case Question.Claim claim -> grant(claim);
+        };
+    }
+
+    private byte[] inspectOwn(int shard) {
+        try {
+            Survivor survivor = host.survivor(shard);
+            return survivor == null ? NOTHING : survivor.encode();
+        } catch (IOException e) {
+            throw new StoreException(Kind.IO, "it cannot read its log: " + IoErrors.describe(e), e);
+        }
+    }
+
+    private synchronized byte[] grant(Question.Claim claim) {
+        Grant last = granted;
+        if (last != null && last.claim.epoch() == claim.epoch() && !last.claim.equals(claim) && !last.end.hasPassed()) {
+            throw RecoveryCheck.runsAlready(Descriptor.ROOT, last.claim.node());
+        }
+        granted = new Grant(claim, peers.in(CLAIM_MILLIS));
+        return NOTHING;
+    }
+
+    private static BodyWriter write(BodyWriter out, Question question) {
+        return switch (question) {
+            case Question.Inspect(int shard) -> out.u8(1).i32(shard);
+            case Question.Claim(int epoch, String node) -> out.u8(2).i32(epoch).text(node);
+        };
+    }
+
+    private static Question read(BodyReader in) {
+        int kind = in.u8();
+        return switch (kind) {
+            case 1 -> new Question.Inspect(in.i32());
+            case 2 -> new Question.Claim(in.i32(), in.text());
+            default -> throw new IllegalArgumentException("unknown kind of question: " + kind);
+        };
+    }
+}
