@@ -3,13 +3,19 @@ package dev.varve.commands;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.LockSet;
 import dev.varve.commands.shards.RemoteKeys;
+import dev.varve.commands.shards.SentPieces;
+import dev.varve.commands.shards.Setback;
+import dev.varve.commands.shards.Slice;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
+import dev.varve.storage.WriteBatch;
+import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -20,6 +26,9 @@ import org.jspecify.annotations.Nullable;
 final class ForeignKeys {
 
     private static final int AWAITED_MAX = 16;
+
+    /** A slice of this size fits the heap of any participant. */
+    private static final int WHOLE_BYTES_MAX = 2 << 20;
 
     /** The descriptor when the run began. A split drops the run. */
     final Descriptor home;
@@ -96,13 +105,61 @@ final class ForeignKeys {
         return own.keys(part, Order.ASCENDING, false);
     }
 
+    // ---- Large writes ----
+
+    /**
+     * Returns the size from which a spanning write sends new collections in pieces. Below the level of such messages,
+     * only a write that would otherwise be refused does so, since it raises the level.
+     */
+    static long wholeBytesMax(StateReader state) {
+        long bytesMax = Slices.heapBytesMax(state);
+        return state.level() < ClusterLevel.VERSION_0_5 ? bytesMax : Math.min(bytesMax, WHOLE_BYTES_MAX);
+    }
+
+    /** Lets the cluster reach the level at which all nodes understand pieces, or ends the run. */
+    void requireLevelOfPieces() {
+        if (prior.state.level() >= ClusterLevel.VERSION_0_5) {
+            return;
+        }
+        StoreException refusal = prior.raiseLevel(ClusterLevel.VERSION_0_5);
+        if (refusal != null) {
+            throw prior.abort(new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the write has keys in several shards and is too large for one step, so it needs level "
+                            + ClusterLevel.VERSION_0_5 + ": " + refusal.getMessage(),
+                    refusal));
+        } else if (prior.state.level() >= ClusterLevel.VERSION_0_5) {
+            throw prior.stop(RunBudget.Wait.THREAD); // A new level drops the run, so its pieces would be in vain.
+        }
+    }
+
+    /** Returns the sender of the pieces of a spanning write. */
+    SentPieces pieces() {
+        return Objects.requireNonNull(locks).sentPieces();
+    }
+
+    /** Writes a piece in the shard of a foreign key, or stops the run. */
+    void writePiece(byte[] key, WriteBatch rows) {
+        Slice slice = Slice.of(leader.steps.proposer().encode(rows), false);
+        prior.beforeDisk();
+        Setback setback = pieces().send(key, slice, () -> prior.command.ifLate(prior.state) != null);
+        var _ = prior.afterWait();
+        if (setback != null) {
+            throw prior.stop(RunBudget.Wait.SHARD);
+        }
+    }
+
+    /** Returns the remedy for a spanning write that is too large. */
+    String remedy() {
+        return KeepAdvice.of(prior.command, Objects.requireNonNull(locks));
+    }
+
     /** Returns the failure of a spanning write that exceeds one batch. */
-    static StoreException tooLarge(String verb, long bytes, long bytesMax) {
+    static StoreException tooLarge(String verb, long bytes, long bytesMax, String remedy) {
         return new StoreException(
                 StoreException.Kind.TOO_LARGE,
                 "the write has keys in several shards and would " + verb + " at least " + bytes
                         + " bytes, the limit is " + bytesMax
-                        + " (--max-batch-bytes); nothing was written. Give the keys"
-                        + " a common prefix, and keep that in one shard with `varve shards keep`");
+                        + " (--max-batch-bytes); nothing was written. " + remedy);
     }
 }

@@ -71,6 +71,10 @@ final class HeldLock implements Role {
     /** They get null when a prepared lock has ended, or why they should wait no longer. */
     final List<Consumer<@Nullable StoreException>> watchers = new ArrayList<>(0);
 
+    /** Null until a piece arrives. */
+    @Nullable
+    ReceivedPieces pieces;
+
     // ---- Once it is prepared ----
 
     Slice slice = Slice.EMPTY;
@@ -104,6 +108,10 @@ final class HeldLock implements Role {
     /** Notes a key that the holder owns. */
     void add(byte[] key) {
         keyBytes += keys.add(key) ? LockMemory.bytesOf(key) : 0;
+    }
+
+    boolean has(byte[] key) {
+        return keys.contains(key);
     }
 
     boolean isPrepared() {

@@ -275,13 +275,13 @@ final class Participant {
         byte[] row;
         try {
             // The home may have more memory. The memory of the keys covers their deadline rows.
-            Slices.requireHeap(steps.state(), slice.frames().length - lock.keyBytes);
+            Slices.requireHeap(steps.state(), slice.frames().length - lock.keyBytes, () -> KeepAdvice.GENERAL);
             if (!steps.memory().tryHold(share(lock), bytesOf(slice))) {
                 throw leader.lacksMemory();
             }
             row = lock.row(slice).encode();
             if (row.length > Slices.rowBytesMax(steps.state())) {
-                throw ForeignKeys.tooLarge("store", row.length, Slices.rowBytesMax(steps.state()));
+                throw ForeignKeys.tooLarge("store", row.length, Slices.rowBytesMax(steps.state()), KeepAdvice.GENERAL);
             }
             log.reserve(slice.claim(), (long) row.length + slice.frames().length);
         } catch (StoreException e) {
@@ -490,6 +490,9 @@ final class Participant {
         lock.state = State.ENDED;
         locks.remove(lock.attempt, lock);
         releaseKeys(lock);
+        if (lock.pieces != null) {
+            lock.pieces.unlocked();
+        }
         if (prepared.remove(lock)) {
             steps.proposer().release(lock.slice.frames().length);
         }

@@ -16,10 +16,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes the pieces of one slow run, one at a time, so that the writes of other keys pass between them. The run owns
- * the keys of the pieces, which keeps the {@link RowSweeper} away until it has ended. Not thread-safe.
+ * the keys of the pieces, which keeps the {@link RowSweeper} away until it has ended. In a spanning write, the
+ * pieces of a foreign key go to its shard, where the lock does the same. Not thread-safe.
  */
 final class PieceWriter implements Pieces {
 
@@ -39,7 +41,7 @@ final class PieceWriter implements Pieces {
         this.state = state;
     }
 
-    /** Returns the generations that may have pieces. */
+    /** Returns the generations that may have pieces in this shard. */
     List<Generation> generations() {
         return generations;
     }
@@ -47,8 +49,22 @@ final class PieceWriter implements Pieces {
     @Override
     public void begin(Generation generation) {
         requireOwnThread();
-        prior.requireLevel(ClusterLevel.LARGE_WRITES); // The sweeper of an older leader could delete the pieces.
-        generations.add(generation);
+        ForeignKeys foreign = foreignWith(generation);
+        if (foreign == null) {
+            prior.requireLevel(ClusterLevel.LARGE_WRITES); // The sweeper of an older leader could delete the pieces.
+            generations.add(generation);
+        } else {
+            foreign.requireLevelOfPieces();
+        }
+        if (prior.foreign != null && prior.spans()) {
+            prior.foreign.pieces().begin();
+        }
+    }
+
+    /** Returns null unless a collection lies in another shard. */
+    private @Nullable ForeignKeys foreignWith(Generation generation) {
+        ForeignKeys foreign = prior.foreign;
+        return foreign != null && foreign.spans() && !foreign.home.has(generation.key()) ? foreign : null;
     }
 
     @Override
@@ -74,15 +90,24 @@ final class PieceWriter implements Pieces {
     }
 
     @Override
-    public void write(RowChanges piece) {
+    public void write(Generation generation, RowChanges piece) {
         WriteBatch batch = new WriteBatch();
         piece.addTo(CollectionChanges.of(batch));
+        ForeignKeys foreign = foreignWith(generation);
+        if (foreign == null) {
+            writeHere(batch);
+        } else {
+            foreign.writePiece(generation.key(), batch);
+        }
+        prior.wrotePiece();
+    }
+
+    private void writeHere(WriteBatch batch) {
         while (true) {
             prior.beforeDisk();
             StoreException failure = host.writePiece(command, batch);
             prior.afterWait();
             if (failure == null) {
-                prior.wrotePiece();
                 return;
             } else if (failure.kind() != StoreException.Kind.OVERLOADED || command.ifLate(state) != null) {
                 throw prior.abort(failure);
@@ -92,8 +117,9 @@ final class PieceWriter implements Pieces {
     }
 
     @Override
-    public RowSource committed() {
-        return new StoredRows(state.keys(), prior);
+    public RowSource committed(Generation generation) {
+        ForeignKeys foreign = foreignWith(generation);
+        return new StoredRows(foreign == null ? state.keys() : foreign.keys(), prior);
     }
 
     @Override

@@ -650,12 +650,17 @@ final class PriorState extends RunMemory {
         return pieces;
     }
 
-    /** Returns false for a spanning write, and if the command may delete a range with the key and so its pieces. */
-    boolean mayWritePieces(byte[] key) {
-        return !spans() && command.ranges.stream().noneMatch(range -> range.contains(key));
+    /**
+     * Returns false for a patch of a spanning write, and if the command may delete a range with the key and so its
+     * pieces.
+     *
+     * @param isNew whether the run has created the collection
+     */
+    boolean mayWritePieces(byte[] key, boolean isNew) {
+        return (isNew || !spans()) && command.ranges.stream().noneMatch(range -> range.contains(key));
     }
 
-    /** Returns the generations under which the run may have written pieces. */
+    /** Returns the generations under which the run may have written pieces in this shard. */
     List<Generation> pieceGenerations() {
         return pieces == null ? List.of() : pieces.generations();
     }

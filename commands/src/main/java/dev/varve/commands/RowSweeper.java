@@ -103,8 +103,8 @@ public final class RowSweeper implements AutoCloseable {
     private final AtomicLong swept = new AtomicLong();
     private volatile boolean leads = true;
 
-    /** The generations of runs that have written pieces, and have ended. */
-    private final Queue<Generation> ended = new ConcurrentLinkedQueue<>();
+    /** The generations of runs and locks that have written pieces, and have ended. */
+    final Queue<Generation> ended = new ConcurrentLinkedQueue<>();
 
     /** The longest time from now to the next pass that somebody has asked for, or the largest number. */
     private final AtomicLong wantedNanos = new AtomicLong(FIRST_PASS_NANOS);
@@ -135,7 +135,7 @@ public final class RowSweeper implements AutoCloseable {
         want(0);
     }
 
-    /** Looks at the generations of a run that has ended, without a pass. */
+    /** Looks at the generations of a run or a lock that has ended, without a pass. */
     void sweepSoon(List<Generation> generations) {
         if (!generations.isEmpty()) {
             ended.addAll(generations);
@@ -269,7 +269,7 @@ public final class RowSweeper implements AutoCloseable {
     }
 
     /** Sweeps one generation, which is due again if its fold goes on. The callback gets null after a failure. */
-    private void submit(Generation generation, Queue<Generation> due, Consumer<@Nullable Result> callback) {
+    void submit(Generation generation, Queue<Generation> due, Consumer<@Nullable Result> callback) {
         Command command = new Write().add(new Sweep(generation, state)).command(Sender.SYSTEM);
         sequencer.submit(command, Durability.MAJORITY, outcome -> {
             Result result =

@@ -233,7 +233,9 @@ abstract class RunBudget implements ReadCosts {
         }
     }
 
-    private @Nullable StoreException raiseLevel(int level) {
+    /** Waits until the cluster has a level. Returns why it has not, or null. */
+    @Nullable
+    StoreException raiseLevel(int level) {
         beforeDisk();
         StoreException refusal = host.raiseLevel(level);
         afterDisk();

@@ -56,8 +56,8 @@ abstract class RunMemory extends RunBudget {
     /** Refuses a command that uses more bytes than a request may, unless it {@link #grows}. */
     void check(String verb, long bytes) {
         if (bytes > state.limits().writeBytesMax() && !grows()) {
-            if (spans()) {
-                throw ForeignKeys.tooLarge(verb, bytes, state.limits().writeBytesMax());
+            if (foreign != null && foreign.spans()) {
+                throw ForeignKeys.tooLarge(verb, bytes, state.limits().writeBytesMax(), foreign.remedy());
             }
             state.limits().check(verb, bytes);
         }

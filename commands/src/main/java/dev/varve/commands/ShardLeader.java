@@ -123,6 +123,12 @@ public final class ShardLeader {
                 case ShardRequest.Walk walk ->
                     participant.withLock(
                             walk.attempt(), walk.lock(), caller, lock -> LockedRead.walk(this, lock, walk, caller));
+                case ShardRequest.Piece piece ->
+                    participant.withLock(
+                            piece.attempt(),
+                            piece.lock(),
+                            caller,
+                            lock -> ReceivedPieces.take(this, lock, piece, caller));
                 case ShardRequest.Scan scan -> ifStillLeading(caller, () -> scan(scan, caller));
                 case ShardRequest.Renew renew -> participant.renew(renew, caller);
                 case ShardRequest.Confirm confirm -> participant.confirm(confirm, caller);

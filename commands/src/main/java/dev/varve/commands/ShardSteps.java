@@ -62,6 +62,10 @@ final class ShardSteps {
         return memory;
     }
 
+    RowSweeper sweeper() {
+        return sequencer.sweeper();
+    }
+
     UserBarrier users() {
         return decider.users;
     }

@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,17 +48,26 @@ final class Slices implements Proposer {
     private final AttemptId attempt;
     private final Descriptor home;
     private final LockSet locks;
+    private final Supplier<String> remedy;
     private final Map<Integer, Slice> slices = new HashMap<>();
     private List<Integer> participants = List.of();
     private SpaceClaim homeClaim = SpaceClaim.DELETES;
     private long homeBytes;
 
-    Slices(Proposer log, StateReader state, AttemptId attempt, Descriptor home, LockSet locks) {
+    /** @param remedy words the remedy for a write that is too large */
+    Slices(
+            Proposer log,
+            StateReader state,
+            AttemptId attempt,
+            Descriptor home,
+            LockSet locks,
+            Supplier<String> remedy) {
         this.log = log;
         this.state = state;
         this.attempt = attempt;
         this.home = home;
         this.locks = locks;
+        this.remedy = remedy;
     }
 
     /** Returns the most that a prepared row may have. It lists the keys beside the changes. */
@@ -65,15 +75,20 @@ final class Slices implements Proposer {
         return 2L * state.limits().writeBytesMax();
     }
 
+    /** Returns the size of the largest changes whose copies fit into the heap of this node. */
+    static long heapBytesMax(StateReader state) {
+        return state.heapBytes() / HEAP_COPIES;
+    }
+
     /** Refuses changes whose copies would not fit into the heap of this node. */
-    static void requireHeap(StateReader state, long bytes) {
-        long bytesMax = state.heapBytes() / HEAP_COPIES;
+    static void requireHeap(StateReader state, long bytes, Supplier<String> remedy) {
+        long bytesMax = heapBytesMax(state);
         if (bytes > bytesMax) {
             throw new StoreException(
                     StoreException.Kind.TOO_LARGE,
                     "the write has keys in several shards and would store at least " + bytes + " bytes, the limit is "
-                            + bytesMax + "; nothing was written. Start the nodes with a larger --memory, or keep the"
-                            + " keys in one shard with `varve shards keep`");
+                            + bytesMax + "; nothing was written. " + remedy.get()
+                            + ", or start the nodes with a larger --memory");
         }
     }
 
@@ -82,9 +97,9 @@ final class Slices implements Proposer {
             WriteBatch batch, @Nullable SystemRows rows, Durability durability, WriteCallback callback) {
         long bytes = CollectionChanges.limitedBytes(batch);
         if (bytes > state.batchBytesMax()) {
-            throw ForeignKeys.tooLarge("store", bytes, state.batchBytesMax());
+            throw ForeignKeys.tooLarge("store", bytes, state.batchBytesMax(), remedy.get());
         }
-        requireHeap(state, bytes);
+        requireHeap(state, bytes, remedy);
         divide(batch, rows);
         Slice own = of(home.id());
         slices.remove(home.id());
@@ -110,7 +125,7 @@ final class Slices implements Proposer {
         participants = shards.stream().skip(1).map(Descriptor::id).toList();
         for (Slice slice : slices.values()) {
             if (slice.frames().length > rowBytesMax(state)) {
-                throw ForeignKeys.tooLarge("store", slice.frames().length, rowBytesMax(state));
+                throw ForeignKeys.tooLarge("store", slice.frames().length, rowBytesMax(state), remedy.get());
             }
         }
     }

@@ -243,7 +243,10 @@ final class SlowRuns implements RunBudget.Host {
             lock.unlock();
         }
         sequencer.act(sequencer.settleWithLock());
-        return outcome.join() instanceof Outcome.Failed failed ? failed.failure() : null;
+        ShardLeader shard = sequencer.shardLeader();
+        return (shard == null ? outcome.join() : shard.calls.await(outcome)) instanceof Outcome.Failed failed
+                ? failed.failure()
+                : null;
     }
 
     @Override

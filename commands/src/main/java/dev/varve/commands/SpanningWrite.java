@@ -30,6 +30,9 @@ final class SpanningWrite implements Role {
     /** A step over so many keys is work that counts as {@link Progress}. */
     private static final int MANY_KEYS = 1000;
 
+    /** A command fails when so many attempts were lost after they had begun to write pieces. */
+    private static final int LOST_ATTEMPTS_MAX = 3;
+
     private enum State {
         /** The attempt takes its locks. */
         LOCKING,
@@ -50,6 +53,7 @@ final class SpanningWrite implements Role {
     private final LockMemory limit;
     private final HomeMemory keyMemory;
     private int attempts;
+    private int lostAttempts;
 
     /** Null between attempts. */
     private @Nullable Attempt attempt;
@@ -187,7 +191,7 @@ final class SpanningWrite implements Role {
 
     private void lock() {
         if (attempts++ >= WriteSequencer.RUNS_MAX) {
-            giveUp();
+            giveUp(WriteSequencer.RUNS_MAX);
             return;
         }
         List<byte[]> keys = pending.userKeys();
@@ -247,7 +251,7 @@ final class SpanningWrite implements Role {
                 || now.home.version() != leader.descriptor().version()) {
             repeat(now.locks.setback());
         } else if (pending.runs >= WriteSequencer.RUNS_MAX) {
-            giveUp();
+            giveUp(WriteSequencer.RUNS_MAX);
         } else {
             steps.startSlowRun(pending);
         }
@@ -261,7 +265,8 @@ final class SpanningWrite implements Role {
     @Override
     public Proposer proposer(Proposer log) {
         Attempt now = Objects.requireNonNull(attempt);
-        now.slices = new Slices(log, steps.state(), now.id, now.home, now.locks);
+        now.slices =
+                new Slices(log, steps.state(), now.id, now.home, now.locks, () -> KeepAdvice.of(pending, now.locks));
         return now.slices;
     }
 
@@ -275,7 +280,8 @@ final class SpanningWrite implements Role {
         if (wait == RunBudget.Wait.SHARD) {
             repeat(locks().setback());
             return false;
-        } else if (wait != RunBudget.Wait.COMMIT) { // A commit needs no lock and no memory.
+        } else if (wait != RunBudget.Wait.COMMIT
+                && wait != RunBudget.Wait.THREAD) { // These need no lock and no memory.
             abort();
         }
         return true;
@@ -382,8 +388,14 @@ final class SpanningWrite implements Role {
      * @param reason null if the home has changed under the attempt
      */
     private void repeat(@Nullable Setback reason) {
+        boolean losesPieces =
+                reason != null && attempt != null && attempt.locks.sentPieces().hasBegun();
         abort();
         setback = reason;
+        if (losesPieces && !Objects.requireNonNull(reason).isFinal() && ++lostAttempts == LOST_ATTEMPTS_MAX) {
+            giveUp(LOST_ATTEMPTS_MAX);
+            return;
+        }
         long pauseMillis = reason == null ? 0 : reason.pauseMillis(attempts);
         // The failure at the deadline would not name the shard that is in the way.
         boolean isLast = pauseMillis > 0
@@ -399,15 +411,14 @@ final class SpanningWrite implements Role {
         }
     }
 
-    private void giveUp() {
+    private void giveUp(int starts) {
         String reason = setback == null
                 ? "other writes used its keys; nothing was written"
                 : setback.failure().getMessage();
         steps.refuse(
                 pending,
                 new StoreException(
-                        StoreException.Kind.OVERLOADED,
-                        "the write was started " + WriteSequencer.RUNS_MAX + " times, since " + reason));
+                        StoreException.Kind.OVERLOADED, "the write was started " + starts + " times, since " + reason));
     }
 
     /** Ends the attempt, if there is one. It has no decision, and will never get one. */

@@ -187,7 +187,7 @@ final class WriteView extends LimitedView {
             if (rows.pendingBytes() >= state.pieceBytes()) {
                 if (rows.isInPieces()) {
                     rows.writePieces(prior.pieces());
-                } else if (prior.mayWritePieces(name.key)) {
+                } else if (prior.mayWritePieces(name.key, origin == null)) {
                     large = large == null ? new LinkedHashSet<>() : large;
                     large.add(this);
                 }
@@ -567,9 +567,7 @@ final class WriteView extends LimitedView {
 
     @Override
     void makeRoom() {
-        long wholeBytesMax =
-                prior.neededPieces() ? 0 : Math.min(state.thresholds().wholeBytesMax(), state.batchBytesMax());
-        if (large == null || large.isEmpty() || writtenBytes() + keyBytes <= wholeBytesMax) {
+        if (large == null || large.isEmpty() || writtenBytes() + keyBytes <= wholeBytesMax()) {
             return;
         }
         for (Opened collection : large) {
@@ -578,6 +576,12 @@ final class WriteView extends LimitedView {
         }
         large.clear();
         holdForPieces();
+    }
+
+    /** Returns the size beyond which the write sends rows ahead in pieces. */
+    private long wholeBytesMax() {
+        long bytes = prior.neededPieces() ? 0 : Math.min(state.thresholds().wholeBytesMax(), state.batchBytesMax());
+        return prior.spans() ? Math.min(bytes, ForeignKeys.wholeBytesMax(state)) : bytes;
     }
 
     @Override

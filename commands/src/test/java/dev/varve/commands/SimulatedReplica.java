@@ -58,7 +58,16 @@ final class SimulatedReplica implements ShardLeader.Group {
         sequencer.suspend(notLeading());
         this.leader = sequencer.shard(group.id, cluster.new Node(), this, new ThreadShare(2));
         leader.bug = cluster.bug == null ? null : cluster.bug.inLeader;
-        sequencer.raiseLevelBy((level, callback) -> callback.accept(null));
+        sequencer.raiseLevelBy(this::raiseLevel);
+    }
+
+    private void raiseLevel(int level, Consumer<@Nullable StoreException> callback) {
+        if (level > cluster.levelMax) {
+            callback.accept(new StoreException(StoreException.Kind.UNSUPPORTED_VERSION, "Upgrade all nodes first"));
+        } else {
+            cluster.level = Math.max(cluster.level, level);
+            callback.accept(null);
+        }
     }
 
     static StoreException notLeading() {

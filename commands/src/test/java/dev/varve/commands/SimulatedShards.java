@@ -112,6 +112,11 @@ final class SimulatedShards {
 
     HeapBudget heap = new HeapBudget(Long.MAX_VALUE);
 
+    /** The level that all shards report. Runs raise it, up to the limit. */
+    int level;
+
+    int levelMax = Integer.MAX_VALUE;
+
     /** Whether messages are lost, repeated and very late. */
     boolean faulty;
 

@@ -276,6 +276,11 @@ final class SimulatedStore implements StateReader, StoredKeys {
     }
 
     @Override
+    public int level() {
+        return cluster.level;
+    }
+
+    @Override
     public ValueLimits limits() {
         return new ValueLimits(BATCH_BYTES_MAX, BATCH_BYTES_MAX);
     }

@@ -144,6 +144,32 @@ class SpanningSimulationTest {
     }
 
     @Test
+    void aCollectionInPiecesArrivesWhole() {
+        long[] counts = {0, 0, 0};
+        Seeds.forEach(getClass(), "aCollectionInPiecesArrivesWhole", Seeds.count(100), seed -> {
+            SimulatedPieces simulation = new SimulatedPieces(seed, null);
+            List<String> violations = simulation.run();
+            simulation.groups().forEach(group -> Simulation.checkAtRest(group, violations));
+            assertThat(violations).isEmpty();
+            counts[0] += simulation.succeeded();
+            counts[1] += simulation.failed;
+            counts[2] += simulation.pieces;
+        });
+
+        assertThat(counts[0]).as("steps that succeed").isGreaterThan(counts[1]);
+        assertThat(counts[2]).as("pieces").isGreaterThan(counts[0]);
+    }
+
+    @Test
+    void aLatePieceThatIsWrittenIsFound() {
+        assertThat(LongStream.rangeClosed(1, SEEDS_FOR_A_BUG)
+                        .anyMatch(seed -> new SimulatedPieces(seed, PlantedBug.LATE_PIECE)
+                                .run()
+                                .contains("the collection has wrong rows")))
+                .isTrue();
+    }
+
+    @Test
     void aSeedRepeatsItsHistory() {
         Simulation first = new Simulation(Seeds.first(), null);
         Simulation second = new Simulation(Seeds.first(), null);

@@ -267,7 +267,11 @@ class SpanningWriteTest {
     @Test
     void aSpanningWriteKeepsTheLimitOfOneBatch() {
         Operation small = new Script("a", view -> view.put(bytes("q"), bytes("1"), 0));
-        Operation large = new Script("a", view -> fill(view, "b", 100, 1000));
+        Operation large = new Script("a", view -> {
+            for (int i = 0; i < 100; i++) {
+                view.put(bytes("b" + i), new byte[1000], 0);
+            }
+        });
         Write batch = puts("a");
         for (int i = 0; i < 100; i++) {
             batch.put(bytes("q" + i), new byte[1000]);

@@ -7,6 +7,7 @@ import dev.varve.protocol.ShardStatus;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.testkit.network.FreePort;
 import dev.varve.transfer.redis.RedisAddress;
 import java.io.IOException;
@@ -37,7 +38,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(900)
 class MoveOnShardsTest extends FollowFixture {
 
-    /** With this limit, a few thousand members are too many for a write across shards. */
+    /** With this limit and at level 8, a few thousand members are too many for a write across shards. */
     private static final int BATCH_BYTES = 128 << 10;
 
     private static final String TICKET = "\0varve-move";
@@ -69,8 +70,12 @@ class MoveOnShardsTest extends FollowFixture {
                 StoreOptions.defaults().withMaxValueBytes(BATCH_BYTES / 2).withMaxBatchBytes(BATCH_BYTES);
         nodes.put(
                 node,
-                VarveServer.start(
-                        options(node).nodeId(node).cluster(cluster).store(store).build()));
+                VarveServer.start(options(node)
+                        .nodeId(node)
+                        .cluster(cluster)
+                        .store(store)
+                        .maxLevel(ClusterLevel.MORE_REDIS)
+                        .build()));
     }
 
     private VarveServer node(String name) {
@@ -170,7 +175,7 @@ class MoveOnShardsTest extends FollowFixture {
     private Import stopAtACommandThatCannotSpanShards(RedisAddress redis, Import moving, VarveServer leader)
             throws Exception {
         send(redis, "RENAME big renamed", "DEL renamed");
-        assertThat(moving.ends(ExitCode.FAILED)).contains("cannot apply RENAME of 'big'", "varve shards keep");
+        assertThat(moving.ends(ExitCode.FAILED)).contains("cannot apply RENAME of 'big'", "needs level 9");
         assertThat(new Import(as("", redis), "--all-databases").ends(ExitCode.FAILED))
                 .contains("cannot apply RENAME of 'big'");
 

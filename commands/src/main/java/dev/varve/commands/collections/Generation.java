@@ -46,6 +46,11 @@ public final class Generation {
         return Objects.requireNonNull(KeyRange.prefix(prefix).end());
     }
 
+    /** Returns whether a row belongs to this generation. */
+    public boolean has(byte[] rowKey) {
+        return rowKey.length >= prefix.length && Arrays.equals(rowKey, 0, prefix.length, prefix, 0, prefix.length);
+    }
+
     public byte[] rowKey(byte[] suffix) {
         byte[] rowKey = Arrays.copyOf(prefix, prefix.length + suffix.length);
         System.arraycopy(suffix, 0, rowKey, prefix.length, suffix.length);

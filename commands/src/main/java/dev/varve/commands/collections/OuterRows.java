@@ -144,12 +144,12 @@ final class OuterRows {
         RowChanges written = changes;
         if (below == null) {
             pieces.begin(generation);
-            below = pieces.committed();
+            below = pieces.committed(generation);
         } else if (!isInPieces) {
             written = beginPatch(pieces);
         }
         isInPieces = true;
-        written.split(pieces.pieceBytes(), pieces::write);
+        written.split(pieces.pieceBytes(), piece -> pieces.write(generation, piece));
         changes = new RowChanges();
         source = layers();
     }
@@ -159,11 +159,11 @@ final class OuterRows {
         Patch former = patch;
         Patch next = pieces.beginPatch(generation, former != null);
         while (former != null) {
-            RowChanges fold = former.nextFold(pieces.committed(), pieces.pieceBytes());
+            RowChanges fold = former.nextFold(pieces.committed(generation), pieces.pieceBytes());
             if (fold.isEmpty()) {
                 break;
             }
-            pieces.write(fold);
+            pieces.write(generation, fold);
         }
         RowChanges rows = new RowChanges();
         changes.forEachRow(generation.start(), generation.end(), (rowKey, value) -> next.set(rows, rowKey, value));

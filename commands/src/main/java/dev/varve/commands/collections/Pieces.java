@@ -16,11 +16,11 @@ public interface Pieces {
      */
     Patch beginPatch(Generation base, boolean awaitsCommit);
 
-    /** Returns when the piece is committed. */
-    void write(RowChanges piece);
+    /** Returns when a piece of a collection, or of its patch, is committed. */
+    void write(Generation generation, RowChanges piece);
 
-    /** Returns the committed rows, which include all pieces. */
-    RowSource committed();
+    /** Returns the committed rows in the shard of a collection, which include all pieces. */
+    RowSource committed(Generation generation);
 
     /** Returns the size of a piece. Only a piece with one row is larger. */
     int pieceBytes();

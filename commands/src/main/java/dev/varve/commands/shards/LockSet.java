@@ -199,6 +199,9 @@ public final class LockSet implements AutoCloseable {
 
     private volatile @Nullable Setback setback;
 
+    @GuardedBy("this")
+    private @Nullable SentPieces sentPieces;
+
     public LockSet(ShardCalls calls, AttemptId attempt, Tenant tenant, LockMemory limit, Owner owner) {
         this.calls = calls;
         this.attempt = attempt;
@@ -565,6 +568,12 @@ public final class LockSet implements AutoCloseable {
             calls.call(shard, request, reply::complete);
         }
         return calls.await(reply);
+    }
+
+    /** Returns the sender of the attempt's pieces. */
+    public synchronized SentPieces sentPieces() {
+        sentPieces = sentPieces == null ? new SentPieces(this) : sentPieces;
+        return sentPieces;
     }
 
     /** Returns the locks that are held, without their keys. Those of the named keys are in the order of the keys. */

@@ -73,6 +73,14 @@ public sealed interface ShardRequest {
     record Unlock(AttemptId attempt, @Nullable LockId lock) implements ShardRequest {}
 
     /**
+     * Writes rows of a locked key, under a generation that no head names yet. The reply {@code Done} confirms their
+     * commit. It needs {@link ClusterLevel#VERSION_0_5}.
+     *
+     * @param number counts the pieces of the lock from 1. The next one is sent only after the reply
+     */
+    record Piece(AttemptId attempt, LockId lock, long number, Slice rows) implements ShardRequest {}
+
+    /**
      * Writes a {@link PreparedRow} if the lock is valid. The reply {@code Done} has the revision of the row.
      *
      * @param level the level that the shard needs for the slice; 0 if every shard has it

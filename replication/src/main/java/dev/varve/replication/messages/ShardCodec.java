@@ -32,6 +32,7 @@ public final class ShardCodec {
     private static final int FINISH = 10;
     private static final int ASK = 11;
     private static final int RAISE = 12;
+    private static final int PIECE = 13;
 
     private static final int LOCKED = 1;
     private static final int WAITING = 2;
@@ -51,6 +52,7 @@ public final class ShardCodec {
 
     // The fixed sizes of the messages that can have large values. A body of the right size is not copied.
     private static final int PREPARE_BYTES = 42;
+    private static final int PIECE_BYTES = 49;
     private static final int ENTRIES_BYTES = 6;
     private static final int ITEM_BYTES = 31;
 
@@ -59,10 +61,7 @@ public final class ShardCodec {
     // ---- Requests ----
 
     public static byte[] encode(ShardRequest request) {
-        BodyWriter out = new BodyWriter(
-                request instanceof ShardRequest.Prepare prepare
-                        ? PREPARE_BYTES + prepare.slice().frames().length + (prepare.level() == 0 ? 0 : Integer.BYTES)
-                        : SMALL_BYTES);
+        BodyWriter out = new BodyWriter(sizeOf(request));
         switch (request) {
             case ShardRequest.Lock lock -> {
                 tenant(attempt(out.u8(LOCK), lock.attempt()), lock.tenant());
@@ -102,12 +101,25 @@ public final class ShardCodec {
                     out.i32(prepare.level());
                 }
             }
+            case ShardRequest.Piece piece ->
+                lock(attempt(out.u8(PIECE), piece.attempt()), piece.lock())
+                        .i64(piece.number())
+                        .longBytes(piece.rows().frames());
             case ShardRequest.Finish finish ->
                 attempt(out.u8(FINISH), finish.attempt()).i64(finish.revision());
             case ShardRequest.Ask ask -> attempt(out.u8(ASK), ask.attempt());
             case ShardRequest.Raise raise -> out.u8(RAISE).i64(raise.floor());
         }
         return out.bytes();
+    }
+
+    private static int sizeOf(ShardRequest request) {
+        return switch (request) {
+            case ShardRequest.Prepare prepare ->
+                PREPARE_BYTES + prepare.slice().frames().length + (prepare.level() == 0 ? 0 : Integer.BYTES);
+            case ShardRequest.Piece piece -> PIECE_BYTES + piece.rows().frames().length;
+            default -> SMALL_BYTES;
+        };
     }
 
     /** Decodes a request. Throws an {@link IllegalArgumentException} if the bytes are none. */
@@ -130,7 +142,8 @@ public final class ShardCodec {
             case RENEW -> new ShardRequest.Renew(attempt(in), in.i32());
             case CONFIRM -> new ShardRequest.Confirm(attempt(in), lock(in));
             case UNLOCK -> new ShardRequest.Unlock(attempt(in), flag(in) ? lock(in) : null);
-            case PREPARE -> new ShardRequest.Prepare(attempt(in), lock(in), slice(in), in.i32Or(0));
+            case PREPARE -> new ShardRequest.Prepare(attempt(in), lock(in), slice(flag(in), in), in.i32Or(0));
+            case PIECE -> new ShardRequest.Piece(attempt(in), lock(in), in.i64(), slice(false, in));
             case FINISH -> new ShardRequest.Finish(attempt(in), CommandCodec.revision(in));
             case ASK -> new ShardRequest.Ask(attempt(in));
             case RAISE -> new ShardRequest.Raise(CommandCodec.revision(in));
@@ -158,8 +171,7 @@ public final class ShardCodec {
     }
 
     /** A prepared row whose frames are damaged could never be finished. */
-    private static Slice slice(BodyReader in) {
-        boolean shrinks = flag(in);
+    private static Slice slice(boolean shrinks, BodyReader in) {
         byte[] frames = in.longBytes();
         try {
             Slice.forEach(ByteBuffer.wrap(frames), _ -> {});
