@@ -11,6 +11,7 @@ import dev.varve.storage.log.ArchiveRetention;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.manifest.ReplayStart;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
@@ -107,5 +108,36 @@ class ArchiveRetentionTest {
 
         work();
         assertThat(archive("backup", index)).isEqualTo(log.lastIndex());
+    }
+
+    @Test
+    void aRetiredStoreIsNeededUntilEachRunningArchiverHasPassedItsEnd() {
+        long before = machine.environment().wallMicros();
+        log.archives().reported(before);
+        assertThat(store.state().isNeededByBackups()).isTrue();
+        for (int i = 0; i < 3; i++) {
+            machine.clock().advance(Duration.ofSeconds(30));
+            log.archives().reported(before);
+            log.archives().reported(machine.environment().wallMicros());
+            assertThat(store.state().isNeededByBackups())
+                    .as("one archiver lags")
+                    .isTrue();
+        }
+        for (int i = 0; i < 2; i++) {
+            machine.clock().advance(Duration.ofSeconds(30));
+            log.archives().reported(machine.environment().wallMicros());
+        }
+        assertThat(store.state().isNeededByBackups()).isFalse();
+    }
+
+    @Test
+    void aRetiredStoreIsNeededWhileABackupHoldsIt() throws IOException {
+        machine.files().setCapacityBytes(1L << 32);
+        try (Store retired = Store.open(Path.of("/retired"), StoreOptions.defaults(), machine.environment())) {
+            try (var _ = retired.state().hold("backup-1", true)) {
+                assertThat(retired.state().isNeededByBackups()).isTrue();
+            }
+            assertThat(retired.state().isNeededByBackups()).isFalse();
+        }
     }
 }

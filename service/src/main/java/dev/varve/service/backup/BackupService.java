@@ -25,6 +25,7 @@ import dev.varve.service.admin.Questions;
 import dev.varve.service.journal.Journal;
 import dev.varve.sharding.Shards;
 import dev.varve.storage.io.Environment;
+import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -77,6 +78,7 @@ public final class BackupService {
             Long last = archivedNanos;
             if (replica.shard() != 0 && last != null && environment.ticker().nanos() - last < ARCHIVER_NANOS) {
                 replica.store().state().log().archives().expect();
+                replica.store().state().log().archives().reported(0);
             }
         }
 
@@ -213,7 +215,11 @@ public final class BackupService {
             served.replica().store().state().log().archives().expect();
         }
         ShardHost host = served.shards();
-        if (report.progress().archive() != null && host != null) {
+        Instant until = report.progress().archive();
+        if (until != null && host != null) {
+            long untilMicros = TimeUnit.SECONDS.toMicros(until.getEpochSecond());
+            host.replicas()
+                    .forEach(replica -> replica.store().state().log().archives().reported(untilMicros));
             archivedNanos = environment.ticker().nanos();
             host.replicas().stream()
                     .filter(replica -> replica.leadingTerm() == 0)

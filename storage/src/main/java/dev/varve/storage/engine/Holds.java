@@ -86,6 +86,11 @@ final class Holds implements AutoCloseable {
         return !holds.isEmpty() || (backup != null && ticker.nanos() - backup < AFTER_BACKUP_NANOS);
     }
 
+    /** True if a backup has a hold. */
+    boolean hasBackup() {
+        return holds.values().stream().anyMatch(hold -> hold.forBackup && !hold.files.hasEnded());
+    }
+
     private boolean lacksRoom() {
         return log.space().isFillingUp();
     }
