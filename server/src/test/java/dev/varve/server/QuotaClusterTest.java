@@ -273,7 +273,7 @@ class QuotaClusterTest {
             assertThat(client.fill(keys("c/zz", 0, 5000))).containsOnly("+OK");
             assertThat(client.awaitEviction("c/")).isGreaterThan(14L * MIB / 10);
             // A shard may keep its oldest keys if the others have already made room: 5 % of the limit, and a key.
-            assertThat(client.du("c/a")).isLessThan(MIB / 8);
+            assertThat(client.du("c/a")).isLessThan(MIB / 10 + 2048);
             assertThat(client.present("c/zz", keys("c/zz", 4000, 5000))).isEqualTo(1000);
         });
     }

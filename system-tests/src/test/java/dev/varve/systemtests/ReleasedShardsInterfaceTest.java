@@ -56,9 +56,10 @@ class ReleasedShardsInterfaceTest {
         }
     }
 
-    /** A job is refused while another one runs, or a replica is behind. */
+    /** A job is refused while another one runs, or a replica is behind. The list of two shards needs their sizes. */
     private static boolean isIdle(ShardStatus status) {
         return status.jobs().stream().noneMatch(ShardJob::isRunning)
+                && (status.shards().size() != 2 || status.balancer().emptyShards() == 2)
                 && status.shards().stream()
                         .flatMap(shard -> shard.replicas().stream())
                         .allMatch(replica -> List.of("leader", "follower").contains(replica.state()));

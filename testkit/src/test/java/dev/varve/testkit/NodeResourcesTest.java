@@ -2,7 +2,6 @@ package dev.varve.testkit;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assumptions.assumeThat;
 
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
@@ -161,6 +160,7 @@ class NodeResourcesTest {
     void storesWithTheSameFilesAndKeysNeverSeeEachOthersEntries() throws IOException {
         Store root = open(0);
         put(root, 0, 200, 1);
+        QuietStore.await(root); // The spare segment takes its number before the table.
         root.flush();
         assertHas(root, 200, 1);
         assertThat(resources.isShared()).isFalse();
@@ -168,8 +168,9 @@ class NodeResourcesTest {
 
         Store shard = open(1);
         put(shard, 0, 200, 2);
+        QuietStore.await(shard);
         shard.flush();
-        assumeThat(files.list(shard.directory())) // A background thread may have taken a number first.
+        assertThat(files.list(shard.directory()))
                 .contains(files.list(ROOT).stream()
                         .filter(name -> name.endsWith("." + FileKind.TABLE.suffix()))
                         .findFirst()
