@@ -5,8 +5,21 @@ import java.util.List;
 /** The shards of a cluster and their nodes, as far as this node knows. Called on any thread; must not block. */
 public interface ShardPlaces {
 
-    /** Returns the ids of all shards, without the root. That includes the child of a split that is under way. */
+    /**
+     * Returns the ids of all shards, without the root. That includes retired shards, and the child of a split or merge
+     * that is under way.
+     */
     List<Integer> shards();
+
+    /** Returns whether a merge has taken the keys of a shard. Such a shard refuses all commands. */
+    default boolean isRetired(int shard) {
+        return false;
+    }
+
+    /** Returns whether a shard is deleted for good. Its replicas must not run. */
+    default boolean isGone(int shard) {
+        return false;
+    }
 
     /** Returns the nodes that have a replica of a shard, or are about to get one. */
     List<String> nodes(int shard);
@@ -16,12 +29,12 @@ public interface ShardPlaces {
         return nodes(shard);
     }
 
-    /** Returns whether a shard is the child of a split whose write has not been ordered yet. */
+    /** Returns whether a shard is the child of a split or merge whose write has not been ordered yet. */
     default boolean isPlanned(int shard) {
         return false;
     }
 
-    /** Returns the parent of a shard whose split may be written or not; 0 for any other shard. */
+    /** Returns the parent of a shard whose split or merge may be written or not; 0 for any other shard. */
     default int splittingParent(int shard) {
         return 0;
     }

@@ -19,6 +19,11 @@ public record Plan(List<Step> steps, List<Obstacle> obstacles) {
         /** Returns the id of the shard; 0 for the root. */
         int shard();
 
+        /** Returns the figures that made the rule act, in words without keys; or no words. The job keeps them. */
+        default String reason() {
+            return "";
+        }
+
         /** Returns what the step does, such as "split shard 2". */
         default String describe() {
             return switch (this) {

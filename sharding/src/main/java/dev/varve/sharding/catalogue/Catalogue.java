@@ -1,6 +1,7 @@
 package dev.varve.sharding.catalogue;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.GoneShards;
 import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.storage.format.ClusterLevel;
@@ -28,12 +29,17 @@ public final class Catalogue implements ShardPlaces {
     /** The level that enabling raises. Each shard inherits it. */
     public static final int LEVEL = ClusterLevel.MORE_REDIS;
 
+    /** The level that merges, gone ids and the reasons of jobs need. */
+    public static final int MERGE_LEVEL = ClusterLevel.VERSION_0_5;
+
     /** The catalogue of a cluster without shards. */
     public static final Catalogue EMPTY = new Catalogue(
             0,
             Balancing.DEFAULT,
             new TreeSet<>(),
             new TreeMap<>(),
+            GoneShards.NONE,
+            new TreeSet<>(Arrays::compareUnsigned),
             new TreeSet<>(Arrays::compareUnsigned),
             new TreeMap<>());
 
@@ -44,13 +50,16 @@ public final class Catalogue implements ShardPlaces {
     private final Balancing balancing;
     private final NavigableSet<String> drained;
     private final NavigableMap<Integer, Listed> listed;
+    private final GoneShards gone;
     private final NavigableSet<byte[]> kept;
+    private final NavigableSet<byte[]> pins;
     private final NavigableMap<Long, Job> jobs;
     private final List<Job> running;
     private final List<Integer> ids;
 
     /** The change of one row. */
-    public sealed interface Change permits Replicas, Balancing, Drained, Listed, Kept, Job, Forgotten {}
+    public sealed interface Change
+            permits Replicas, Balancing, Drained, Listed, Unlisted, Gone, Kept, Pinned, Job, Forgotten {}
 
     /** The number of replicas that each shard should have. */
     public record Replicas(int count) implements Change {}
@@ -90,7 +99,21 @@ public final class Catalogue implements ShardPlaces {
         public int id() {
             return descriptor.id();
         }
+
+        public boolean isRetired() {
+            return descriptor.isRetired();
+        }
     }
+
+    /** Deletes the row of a shard. See {@link #markingGone}. */
+    public record Unlisted(int shard) implements Change {}
+
+    /** All ids that are gone. See {@link #markingGone}. */
+    public record Gone(GoneShards ids) implements Change {}
+
+    /** Protects a boundary from the balancer's merges, or ends that. */
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    public record Pinned(byte[] boundary, boolean isPinned) implements Change {}
 
     /** Forbids splits inside a prefix, or allows them again. */
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
@@ -104,18 +127,23 @@ public final class Catalogue implements ShardPlaces {
             Balancing balancing,
             NavigableSet<String> drained,
             NavigableMap<Integer, Listed> listed,
+            GoneShards gone,
             NavigableSet<byte[]> kept,
+            NavigableSet<byte[]> pins,
             NavigableMap<Long, Job> jobs) {
         this.replicas = replicas;
         this.balancing = balancing;
         this.drained = drained;
         this.listed = listed;
+        this.gone = gone;
         this.kept = kept;
+        this.pins = pins;
         this.jobs = jobs;
         this.running = jobs.values().stream().filter(Job::isRunning).toList();
         Set<Integer> all = new TreeSet<>(listed.keySet());
         running.stream().filter(job -> job.child() != 0).forEach(job -> all.add(job.child()));
         listed.values().forEach(shard -> shard.descriptor.children().forEach(child -> all.add(child.id())));
+        all.removeIf(gone::contains);
         this.ids = List.copyOf(all);
     }
 
@@ -125,7 +153,9 @@ public final class Catalogue implements ShardPlaces {
         Balancing settings = balancing;
         NavigableSet<String> newDrained = new TreeSet<>(drained);
         NavigableMap<Integer, Listed> newListed = new TreeMap<>(listed);
+        GoneShards newGone = gone;
         NavigableSet<byte[]> newKept = new TreeSet<>(kept);
+        NavigableSet<byte[]> newPins = new TreeSet<>(pins);
         NavigableMap<Long, Job> newJobs = new TreeMap<>(jobs);
         for (Change change : changes) {
             switch (change) {
@@ -134,13 +164,28 @@ public final class Catalogue implements ShardPlaces {
                 case Drained node when node.isDrained -> newDrained.add(node.node);
                 case Drained node -> newDrained.remove(node.node);
                 case Listed shard -> newListed.put(shard.id(), shard);
+                case Unlisted old -> newListed.remove(old.shard);
+                case Gone all -> newGone = all.ids;
+                case Pinned pin when pin.isPinned -> newPins.add(pin.boundary);
+                case Pinned pin -> newPins.remove(pin.boundary);
                 case Kept prefix when prefix.isKept -> newKept.add(prefix.prefix);
                 case Kept prefix -> newKept.remove(prefix.prefix);
                 case Job job -> newJobs.put(job.number(), job);
                 case Forgotten old -> newJobs.remove(old.job);
             }
         }
-        return new Catalogue(count, settings, newDrained, newListed, newKept, newJobs);
+        return new Catalogue(count, settings, newDrained, newListed, newGone, newKept, newPins, newJobs);
+    }
+
+    /**
+     * Returns the changes by which some ids become gone. They need {@link #MERGE_LEVEL}. They replace the whole row of
+     * gone ids, so they must be written before any other change of it.
+     */
+    public List<Change> markingGone(Collection<Integer> shards) {
+        List<Change> changes = new ArrayList<>();
+        shards.stream().filter(listed::containsKey).forEach(shard -> changes.add(new Unlisted(shard)));
+        changes.add(new Gone(gone.with(shards)));
+        return changes;
     }
 
     /**
@@ -181,11 +226,22 @@ public final class Catalogue implements ShardPlaces {
         return Collections.unmodifiableSet(drained);
     }
 
-    /** Returns the listed shards, by ascending ids. */
+    /** Returns the listed shards that have keys, by ascending ids. */
     public List<Listed> listed() {
+        return listed.values().stream().filter(row -> !row.isRetired()).toList();
+    }
+
+    /** Returns the shards that a merge has retired and that are not gone yet, by ascending ids. */
+    public List<Listed> retired() {
+        return listed.values().stream().filter(Listed::isRetired).toList();
+    }
+
+    /** Returns the {@link #listed} and the {@link #retired} shards, by ascending ids. */
+    public List<Listed> rows() {
         return List.copyOf(listed.values());
     }
 
+    /** Returns the row of a shard, also of a retired one. */
     public @Nullable Listed listed(int shard) {
         return listed.get(shard);
     }
@@ -196,6 +252,30 @@ public final class Catalogue implements ShardPlaces {
                 .filter(shard -> shard.descriptor.has(key))
                 .findFirst()
                 .orElse(null);
+    }
+
+    public GoneShards gone() {
+        return gone;
+    }
+
+    @Override
+    public boolean isGone(int shard) {
+        return gone.contains(shard);
+    }
+
+    @Override
+    public boolean isRetired(int shard) {
+        Listed row = listed.get(shard);
+        return row != null && row.isRetired();
+    }
+
+    /** Returns the pinned boundaries, in the order of keys. */
+    public List<byte[]> pins() {
+        return List.copyOf(pins);
+    }
+
+    public boolean isPinned(byte[] boundary) {
+        return pins.contains(boundary);
     }
 
     /** Returns the kept prefixes, in the order of keys. */
@@ -234,9 +314,10 @@ public final class Catalogue implements ShardPlaces {
         return jobs.isEmpty() ? 1 : jobs.lastKey() + 1;
     }
 
-    /** Returns an id that no shard has had, and that no late order of a cancelled split names. */
+    /** Returns an id that no shard has had, and that no late order of a cancelled job names. */
     public int nextShardId() {
-        return jobs.values().stream().mapToInt(Job::child).reduce(ids.isEmpty() ? 0 : ids.getLast(), Math::max) + 1;
+        int highest = Math.max(gone.highest(), ids.isEmpty() ? 0 : ids.getLast());
+        return jobs.values().stream().mapToInt(Job::child).reduce(highest, Math::max) + 1;
     }
 
     @Override
@@ -279,7 +360,7 @@ public final class Catalogue implements ShardPlaces {
     @Override
     public int splittingParent(int shard) {
         Job job = jobOf(shard);
-        return job != null && job.child() == shard && job.isUnwrittenSplit() ? job.shard() : 0;
+        return job != null && job.child() == shard && job.isUnwritten() ? job.shard() : 0;
     }
 
     /** Returns how many replicas a node has when the running jobs have added theirs. */

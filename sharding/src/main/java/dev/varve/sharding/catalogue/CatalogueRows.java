@@ -3,6 +3,9 @@ package dev.varve.sharding.catalogue;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.GoneShards;
+import dev.varve.commands.shards.MergePlan;
+import dev.varve.commands.shards.PinRow;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.storage.StoreException;
@@ -28,6 +31,7 @@ public final class CatalogueRows {
     private static final byte BALANCING = 1;
 
     private static final byte DRAINED = 2;
+    private static final byte GONE = 3;
 
     private static final int FORMAT = 1;
     private static final byte[] NO_VALUE = {};
@@ -54,6 +58,10 @@ public final class CatalogueRows {
             }
             case Catalogue.Listed shard ->
                 key(SHARD, Integer.BYTES).putInt(shard.id()).array();
+            case Catalogue.Unlisted old ->
+                key(SHARD, Integer.BYTES).putInt(old.shard()).array();
+            case Catalogue.Gone _ -> GoneShards.key();
+            case Catalogue.Pinned pin -> PinRow.key(pin.boundary());
             case Catalogue.Kept kept ->
                 key(KEPT, kept.prefix().length).put(kept.prefix()).array();
             case Job job -> key(JOB, Long.BYTES).putLong(job.number()).array();
@@ -81,7 +89,9 @@ public final class CatalogueRows {
             case Catalogue.Drained drained -> drained.isDrained() ? out.bytes() : NO_VALUE;
             case Catalogue.Kept kept -> kept.isKept() ? out.bytes() : NO_VALUE;
             case Job job -> write(out, job).bytes();
-            case Catalogue.Forgotten _ -> NO_VALUE;
+            case Catalogue.Gone gone -> gone.ids().encode();
+            case Catalogue.Pinned pin -> pin.isPinned() ? out.bytes() : NO_VALUE;
+            case Catalogue.Unlisted _, Catalogue.Forgotten _ -> NO_VALUE;
         };
     }
 
@@ -94,9 +104,10 @@ public final class CatalogueRows {
                 throw new IllegalArgumentException("its format is " + format + ", not " + FORMAT);
             }
             return switch (key[0]) {
-                case SETTINGS -> key.length == 1 ? new Catalogue.Replicas(in.i32()) : setting(key, in);
+                case SETTINGS -> key.length == 1 ? new Catalogue.Replicas(in.i32()) : setting(key, value, in);
                 case SHARD -> readListed(in);
                 case KEPT -> new Catalogue.Kept(Arrays.copyOfRange(key, 1, key.length), true);
+                case PinRow.KIND -> new Catalogue.Pinned(PinRow.boundary(key), true);
                 case JOB -> readJob(in);
                 default -> throw new IllegalArgumentException("its kind is " + key[0]);
             };
@@ -106,12 +117,13 @@ public final class CatalogueRows {
         }
     }
 
-    private static Catalogue.Change setting(byte[] key, BodyReader in) {
+    private static Catalogue.Change setting(byte[] key, byte[] value, BodyReader in) {
         return switch (key[1]) {
             case BALANCING ->
                 new Catalogue.Balancing(
                         in.u8() != 0, in.i64(), Duration.ofMillis(in.i64()), Duration.ofMillis(in.i64()));
             case DRAINED -> new Catalogue.Drained(new String(key, 2, key.length - 2, UTF_8), true);
+            case GONE -> new Catalogue.Gone(GoneShards.decode(value));
             default -> throw new IllegalArgumentException("its kind of setting is " + key[1]);
         };
     }
@@ -127,9 +139,9 @@ public final class CatalogueRows {
         return new Catalogue.Listed(Descriptor.decode(in.longBytes()), in.texts(), in.i32Or(0));
     }
 
-    /** Writes a job, in a row or in a message. */
+    /** Writes a job, at the end of a row or of a message. */
     public static BodyWriter write(BodyWriter out, Job job) {
-        return out.i64(job.number())
+        out.i64(job.number())
                 .i64(job.request())
                 .text(job.kind().name())
                 .text(job.step().name())
@@ -144,6 +156,10 @@ public final class CatalogueRows {
                 .i64(job.endedMicros())
                 .text(job.note())
                 .text(job.rule());
+        MergePlan merge = job.merge();
+        return merge == null && job.reason().isEmpty()
+                ? out
+                : out.text(job.reason()).optionalBytes(merge == null ? null : merge.encode());
     }
 
     /** Reads a job. Throws an {@link IllegalArgumentException} if the bytes are none. */
@@ -163,6 +179,8 @@ public final class CatalogueRows {
                 in.i64(),
                 in.i64(),
                 in.text(),
-                in.text());
+                in.text(),
+                in.textOr(""),
+                in.u8Or(0) == 0 ? null : MergePlan.decode(in.longBytes()));
     }
 }

@@ -1,17 +1,18 @@
 package dev.varve.sharding.catalogue;
 
+import dev.varve.commands.shards.MergePlan;
 import dev.varve.replication.messages.MessageIds;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A split or a move, as its row in the catalogue describes it. Immutable; the key and the nodes must not be modified.
+ * A split, merge or move, as its row in the catalogue describes it. Immutable; the key must not be modified.
  *
  * @param number counts the jobs of the cluster, from 1
  * @param request identifies the operator's request, so that its repetition finds this job; 0 if there was none
- * @param shard the shard that is split or moved; 0 when shards are enabled
- * @param child the new shard of a split; 0 in a move
- * @param key the first key of the child; null unless the kind is {@link Kind#SPLIT}
+ * @param shard the shard that is split or moved, or the target of a merge; 0 when shards are enabled
+ * @param child the new shard of a split or merge; 0 in a move
+ * @param key the boundary that a split makes, or a merge removes; otherwise null
  * @param nodes the nodes that link the child
  * @param source the member that a move takes out of the group, such as {@code a:17}; null if it only adds one
  * @param to the node that gets a replica; null if the move only removes one
@@ -20,6 +21,8 @@ import org.jspecify.annotations.Nullable;
  * @param endedMicros in cluster time; 0 while it runs
  * @param note why it was cancelled, or is to be; otherwise empty
  * @param rule the rule of the balancer that has begun it, or empty
+ * @param reason the figures that made the rule act, in words without keys; or empty. It is empty below level 9
+ * @param merge null unless the kind is {@link Kind#MERGE}
  */
 @SuppressWarnings("ArrayRecordComponent") // Jobs are compared by number and step.
 public record Job(
@@ -37,7 +40,9 @@ public record Job(
         long startedMicros,
         long endedMicros,
         String note,
-        String rule)
+        String rule,
+        String reason,
+        @Nullable MergePlan merge)
         implements Catalogue.Change {
 
     /** The kind of a job. Rows have these names. */
@@ -48,14 +53,18 @@ public record Job(
         /** Moves, adds or removes a replica. */
         MOVE,
         /** Replaces a missing replica on its own node. */
-        REFILL
+        REFILL,
+        /** Retires two neighbours, and gives their keys to a new shard. */
+        MERGE
     }
 
     /** The current step of a job, or its outcome. Rows have these names. */
     public enum Step {
+        /** The target of a merge copies the source. */
+        COPY,
         /** The replicas of the parent flush, so that the split halts them only briefly. */
         FLUSH,
-        /** The leader of the parent writes the split. */
+        /** The leader of the parent writes the split, or decides the merge. */
         WRITE,
         /** The replicas link the child, which elects its leader. */
         LINK,
@@ -68,7 +77,7 @@ public record Job(
         /** The group changes its voters. */
         SWAP,
         DONE,
-        /** A move or split has ended, and the shard is the same as before. */
+        /** The job has ended, and its shards are the same as before. */
         CANCELLED
     }
 
@@ -103,7 +112,9 @@ public record Job(
                 startedMicros,
                 endedMicros,
                 note,
-                "");
+                "",
+                "",
+                null);
     }
 
     public boolean isRunning() {
@@ -117,7 +128,12 @@ public record Job(
 
     /** Returns whether this job changes a shard, or creates it. */
     public boolean concerns(int id) {
-        return shard == id || (child != 0 && child == id);
+        return shard == id || (child != 0 && child == id) || (merge != null && partner() == id);
+    }
+
+    /** Returns the source of a merge; 0 in any other job. */
+    public int partner() {
+        return merge == null ? 0 : merge.source().id();
     }
 
     /** Returns this job at another step. */
@@ -127,15 +143,21 @@ public record Job(
 
     /** Returns whether this is a split whose write the job has not seen yet. */
     public boolean isUnwrittenSplit() {
-        return kind == Kind.SPLIT && (step == Step.FLUSH || step == Step.WRITE);
+        return kind == Kind.SPLIT && isUnwritten();
     }
 
-    /** Returns whether the write of this split has not been ordered yet. A cancellation returns to the same step. */
+    /** Returns whether this is a split or a merge whose write the job has not seen yet. */
+    public boolean isUnwritten() {
+        return (kind == Kind.SPLIT || kind == Kind.MERGE)
+                && (step == Step.COPY || step == Step.FLUSH || step == Step.WRITE);
+    }
+
+    /** Returns whether the write of the child has not been ordered yet. A cancelled split returns to its flush. */
     public boolean isPlanned() {
-        return step == Step.FLUSH && !isCancelling();
+        return step == Step.COPY || (step == Step.FLUSH && (kind == Kind.MERGE || !isCancelling()));
     }
 
-    /** Returns this split after its write. A wish to cancel it has come too late. */
+    /** Returns this split or merge after its write. A wish to cancel it has come too late. */
     public Job linking() {
         return with(Step.LINK, 0, "");
     }
@@ -157,7 +179,16 @@ public record Job(
         return with(Step.CANCELLED, nowMicros, why);
     }
 
+    /** Returns this job in the form that its row has below level 9. */
+    public Job withoutReason() {
+        return with(step, endedMicros, note, "");
+    }
+
     private Job with(Step next, long ended, String why) {
+        return with(next, ended, why, reason);
+    }
+
+    private Job with(Step next, long ended, String why, String newReason) {
         return new Job(
                 number,
                 request,
@@ -173,7 +204,9 @@ public record Job(
                 startedMicros,
                 ended,
                 why,
-                rule);
+                rule,
+                newReason,
+                merge);
     }
 
     /** Returns what the job does, such as "move shard 2 from c to d". The words include no key. */
@@ -181,6 +214,9 @@ public record Job(
         return switch (kind) {
             case ENABLE -> "enable shards";
             case SPLIT -> "split shard " + child + " off shard " + shard;
+            case MERGE ->
+                "merge the shards " + Math.min(shard, partner()) + " and " + Math.max(shard, partner()) + " into shard "
+                        + child;
             case REFILL -> "refill the replica of shard " + shard + " on " + to;
             case MOVE ->
                 source == null

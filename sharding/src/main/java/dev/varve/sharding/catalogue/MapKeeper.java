@@ -2,6 +2,7 @@ package dev.varve.sharding.catalogue;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.PinRow;
 import dev.varve.commands.shards.RestoredRow;
 import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.node.ShardHost;
@@ -165,7 +166,9 @@ public final class MapKeeper implements ShardPlaces {
         @Override
         public void applying(FrameCursor frame) {
             int kind = frame.keyLength() == 0 ? 0 : frame.payload().get(frame.keyOffset());
-            changed |= kind == Descriptor.KIND || (kind >= CatalogueRows.SETTINGS && kind <= CatalogueRows.JOB);
+            changed |= kind == Descriptor.KIND
+                    || kind == PinRow.KIND
+                    || (kind >= CatalogueRows.SETTINGS && kind <= CatalogueRows.JOB);
         }
 
         @Override
@@ -196,12 +199,9 @@ public final class MapKeeper implements ShardPlaces {
         private void readAll() throws IOException {
             long snapshot = state.openSnapshot();
             try {
-                List<Catalogue.Change> rows = rows(
-                        state,
-                        snapshot,
-                        CatalogueRows.SETTINGS,
-                        CatalogueRows.JOB,
-                        row -> CatalogueRows.decode(row.key(), row.value()));
+                Function<RangeItem, Catalogue.Change> decoder = row -> CatalogueRows.decode(row.key(), row.value());
+                List<Catalogue.Change> rows = rows(state, snapshot, CatalogueRows.SETTINGS, CatalogueRows.JOB, decoder);
+                rows.addAll(rows(state, snapshot, PinRow.KIND, PinRow.KIND, decoder));
                 update(Catalogue.EMPTY.with(rows), enter(readEpoch) ? snapshot : -1, descriptors(state, snapshot));
             } finally {
                 state.releaseSnapshot(snapshot);
@@ -222,6 +222,16 @@ public final class MapKeeper implements ShardPlaces {
     @Override
     public List<String> voters(int shard) {
         return catalogue().voters(shard);
+    }
+
+    @Override
+    public boolean isRetired(int shard) {
+        return map.isRetired(shard);
+    }
+
+    @Override
+    public boolean isGone(int shard) {
+        return catalogue().isGone(shard);
     }
 
     @Override

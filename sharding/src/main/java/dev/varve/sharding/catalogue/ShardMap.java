@@ -1,35 +1,36 @@
 package dev.varve.sharding.catalogue;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Merge;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.storage.KeyRange;
-import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
-import java.util.Comparator;
-import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The shards as one node knows them: the catalogue, and the newest descriptors that the node has seen. Immutable.
  *
- * <p>A descriptor divides the first range of its shard between the shard and its children, whatever its version. So
- * the shards that the root's descriptor leads to have each key exactly once. A shard whose parent's descriptor is still
- * too old to name it can be found by its id, but not by a key.
+ * <p>The shards have each key exactly once, however old some descriptors are ({@link Tiling}). A shard whose parent's
+ * descriptor is still too old to name it can be found by its id, but not by a key. So can a retired shard. The map
+ * forgets a shard when the catalogue marks it as gone.
  */
 public final class ShardMap {
 
     /** The map of a single server, and of a cluster without shards. */
     public static final ShardMap UNSHARDED =
-            new ShardMap(Catalogue.EMPTY, Map.of(Descriptor.ROOT, Descriptor.UNSHARDED));
+            new ShardMap(Catalogue.EMPTY, Map.of(Descriptor.ROOT, Descriptor.UNSHARDED), List.of());
 
     private final Catalogue catalogue;
     private final Map<Integer, Shard> byId = new HashMap<>();
+    private final Set<Integer> retired = new HashSet<>();
     private final Shard root;
 
     /** In the order of their keys. */
@@ -55,35 +56,47 @@ public final class ShardMap {
         }
     }
 
-    /** @param descriptors has the root, and the children of each descriptor */
-    private ShardMap(Catalogue catalogue, Map<Integer, Descriptor> descriptors) {
+    /**
+     * @param descriptors has the root, and the children of each descriptor unless they are gone
+     * @param earlier the shards of the map before this one
+     */
+    private ShardMap(Catalogue catalogue, Map<Integer, Descriptor> descriptors, List<Shard> earlier) {
         this.catalogue = catalogue;
-        descriptors.forEach((id, shard) ->
-                byId.put(id, new Shard(shard, nodesOf(id, catalogue, descriptors.get(shard.parent())))));
+        for (Descriptor shard : descriptors.values()) {
+            byId.put(shard.id(), new Shard(shard, nodesOf(shard, descriptors)));
+            Stream.of(shard.mergedFrom(), shard.mergedInto())
+                    .filter(Objects::nonNull)
+                    .forEach(merge -> retired.addAll(List.of(merge.target(), merge.source())));
+        }
         this.root = Objects.requireNonNull(byId.get(Descriptor.ROOT));
         this.sharded = root.descriptor.isSharded();
-        List<Shard> reached = new ArrayList<>();
-        Deque<Descriptor.Child> open = new ArrayDeque<>(root.descriptor.children());
-        while (!open.isEmpty()) {
-            Shard shard = Objects.requireNonNull(byId.get(open.remove().id()));
-            reached.add(shard);
-            open.addAll(shard.descriptor.children());
-        }
-        reached.sort(Comparator.comparing(shard -> Descriptor.start(shard.range()), Arrays::compareUnsigned));
-        this.ordered = List.copyOf(reached);
+        List<Descriptor> start = earlier.isEmpty()
+                ? root.descriptor.children().stream()
+                        .map(root.descriptor::first)
+                        .toList()
+                : earlier.stream().map(Shard::descriptor).toList();
+        this.ordered = !sharded
+                ? List.of()
+                : Tiling.latest(catalogue, start, descriptors).stream()
+                        .map(shard -> new Shard(shard, nodes(shard.id())))
+                        .toList();
         this.starts =
                 ordered.stream().map(shard -> Descriptor.start(shard.range())).toArray(byte[][]::new);
     }
 
-    private static List<String> nodesOf(int shard, Catalogue catalogue, @Nullable Descriptor parent) {
-        List<String> known = shard == Descriptor.ROOT ? List.of() : catalogue.nodes(shard);
-        return !known.isEmpty() || parent == null
-                ? known
-                : parent.children().stream()
-                        .filter(child -> child.id() == shard)
-                        .flatMap(child -> child.members().stream())
-                        .map(MessageIds::node)
-                        .toList();
+    private List<String> nodesOf(Descriptor shard, Map<Integer, Descriptor> descriptors) {
+        List<String> known = shard.id() == Descriptor.ROOT ? List.of() : catalogue.nodes(shard.id());
+        Descriptor parent = descriptors.get(shard.parent());
+        if (!known.isEmpty() || parent == null) {
+            return known;
+        }
+        List<String> first = parent.children().stream()
+                .filter(child -> child.id() == shard.id())
+                .flatMap(child -> child.members().stream())
+                .map(MessageIds::node)
+                .toList();
+        // The source of a merge names the merged shard, but not its members.
+        return first.isEmpty() && shard.mergedFrom() != null ? nodesOf(parent, descriptors) : first;
     }
 
     /** Returns whether the keys have left the root. */
@@ -96,7 +109,7 @@ public final class ShardMap {
         return catalogue;
     }
 
-    /** Returns the shards in the order of their keys, without the root. */
+    /** Returns the shards in the order of their keys, without the root and without retired descriptors. */
     public List<Shard> shards() {
         return ordered;
     }
@@ -125,7 +138,7 @@ public final class ShardMap {
         return ordered.subList(indexOf(start), Arrays.equals(starts[last], end) ? last : last + 1);
     }
 
-    /** Returns a shard, or the root for 0. Returns null if the shard is unknown. */
+    /** Returns a shard, also a retired one, or the root for 0. Returns null if the shard is unknown or gone. */
     public @Nullable Shard shard(int id) {
         return byId.get(id);
     }
@@ -136,10 +149,15 @@ public final class ShardMap {
         return shard == null ? catalogue.nodes(id) : shard.nodes;
     }
 
-    /** Returns whether this map has a descriptor, or a newer one of its shard. */
+    /** Returns whether a merge of a shard is known, from its own descriptor or from that of another shard. */
+    public boolean isRetired(int id) {
+        return retired.contains(id);
+    }
+
+    /** Returns whether this map has a descriptor or a newer one of its shard, or knows that the shard is gone. */
     boolean knows(Descriptor descriptor) {
         Shard shard = byId.get(descriptor.id());
-        return shard != null && shard.descriptor.version() >= descriptor.version();
+        return shard == null ? catalogue.isGone(descriptor.id()) : shard.descriptor.version() >= descriptor.version();
     }
 
     /** Returns this map with another catalogue, and with those of the descriptors that are newer than its own. */
@@ -147,12 +165,17 @@ public final class ShardMap {
         Map<Integer, Descriptor> newest = new HashMap<>();
         byId.forEach((id, shard) -> newest.put(id, shard.descriptor));
         seen.forEach(descriptor -> add(newest, descriptor));
-        rows.listed().forEach(shard -> add(newest, shard.descriptor()));
-        return new ShardMap(rows, newest);
+        rows.rows().forEach(shard -> add(newest, shard.descriptor()));
+        newest.keySet().removeIf(rows::isGone);
+        return new ShardMap(rows, newest, ordered);
     }
 
     private static void add(Map<Integer, Descriptor> newest, Descriptor descriptor) {
         newest.merge(descriptor.id(), descriptor, Descriptor::newer);
         descriptor.children().forEach(child -> newest.putIfAbsent(child.id(), descriptor.first(child)));
+        Merge merge = descriptor.mergedInto();
+        if (merge != null) {
+            newest.putIfAbsent(merge.merged(), merge.first());
+        }
     }
 }

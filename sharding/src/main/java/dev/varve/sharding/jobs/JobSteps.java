@@ -51,6 +51,7 @@ final class JobSteps {
             case MEMBERS -> members(job, catalogue.replicas(), picture);
             case TRIM -> trim(job, picture);
             case FETCH, SWAP -> move(job, picture, target);
+            case COPY -> throw new IllegalArgumentException("only a merge copies");
             case DONE, CANCELLED -> new Action.Wait("it has ended");
         };
     }

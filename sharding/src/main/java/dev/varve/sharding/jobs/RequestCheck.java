@@ -411,7 +411,9 @@ public final class RequestCheck {
                 picture.nowMicros(),
                 0,
                 "",
-                planned == null ? "" : planned.rule().label());
+                planned == null ? "" : planned.rule().label(),
+                planned == null ? "" : planned.reason(),
+                null);
     }
 
     private Catalogue.Listed listed(int id) {

@@ -512,6 +512,9 @@ final class ShardJobs {
     /** Returns when the catalogue has the changes. A write with an unknown outcome has ended the term. */
     private void write(List<Catalogue.Change> changes) {
         List<Catalogue.Change> rows = keeper.catalogue().forgettingOldJobs(changes);
+        if (root.level() < Catalogue.MERGE_LEVEL) {
+            rows.replaceAll(change -> change instanceof Job job ? job.withoutReason() : change);
+        }
         Tasks.await(done -> root.writeRows(term, frames -> CatalogueRows.addTo(frames, rows), done));
         pauseNanos = 0;
         for (Catalogue.Change change : changes) {

@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.GoneShards;
+import dev.varve.commands.shards.Merge;
+import dev.varve.commands.shards.MergePlan;
 import dev.varve.commands.shards.RestoredRow;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.FrameCursor;
@@ -34,6 +37,33 @@ class CatalogueTest {
                 "");
     }
 
+    private static final List<String> MEMBERS = List.of("a:1");
+    private static final Descriptor ROOT = Descriptor.UNSHARDED.split(null, 1, MEMBERS);
+    private static final Descriptor LOWER =
+            ROOT.first(ROOT.children().getFirst()).split(new byte[] {'k'}, 2, MEMBERS);
+    private static final Descriptor UPPER = LOWER.first(LOWER.children().getFirst());
+
+    private static Job merge() {
+        return new Job(
+                4,
+                0,
+                Job.Kind.MERGE,
+                Job.Step.COPY,
+                1,
+                3,
+                new byte[] {'k'},
+                List.of("a"),
+                null,
+                null,
+                "",
+                3,
+                0,
+                "",
+                "merge",
+                "both are small",
+                new MergePlan(4, 3, LOWER.version(), UPPER, 0));
+    }
+
     private static String row(Catalogue.Change change) {
         return HexFormat.of().formatHex(CatalogueRows.key(change)) + " "
                 + HexFormat.of().formatHex(CatalogueRows.value(change));
@@ -49,6 +79,11 @@ class CatalogueTest {
         assertThat(row(new Catalogue.Drained("a", true))).isEqualTo("0c0261 01");
         assertThat(row(new Catalogue.Drained("a", false))).isEqualTo("0c0261 ");
         assertThat(row(new Catalogue.Forgotten(5))).isEqualTo("0f0000000000000005 ");
+        assertThat(row(new Catalogue.Unlisted(2))).isEqualTo("0d00000002 ");
+        assertThat(row(new Catalogue.Pinned(new byte[] {'p'}, true))).isEqualTo("2570 01");
+        assertThat(row(new Catalogue.Pinned(new byte[] {'p'}, false))).isEqualTo("2570 ");
+        assertThat(row(new Catalogue.Gone(GoneShards.NONE.with(List.of(7, 1, 3, 2, 2)))))
+                .isEqualTo("0c03 01" + "02000000" + "01000000" + "03000000" + "07000000" + "07000000");
         assertThat(row(split(5)))
                 .isEqualTo("0f0000000000000005 01" + "0500000000000000" + "0700000000000000" + "050053504c4954"
                         + "04004c494e4b" + "01000000" + "02000000" + "01010000006b" + "01000000010061" + "00"
@@ -64,6 +99,9 @@ class CatalogueTest {
                 new Catalogue.Drained("n-1", true),
                 new Catalogue.Listed(root.first(root.children().getFirst()), List.of("a:1", "b:2")),
                 new Catalogue.Kept(new byte[] {0, -1}, true),
+                new Catalogue.Pinned(new byte[] {0, -1}, true),
+                new Catalogue.Gone(GoneShards.NONE.with(List.of(9, 4, 5))),
+                merge(),
                 split(1).cancelled(9, "why"))) {
             assertThat(CatalogueRows.decode(CatalogueRows.key(change), CatalogueRows.value(change)))
                     .usingRecursiveComparison()
@@ -109,6 +147,34 @@ class CatalogueTest {
         assertThat(catalogue.job(2)).as("it has ended last").isNotNull();
         assertThat(catalogue.nextJobNumber()).isEqualTo(101);
         assertThat(catalogue.nextShardId()).isEqualTo(3);
+    }
+
+    @Test
+    void aMergeOccupiesThreeIds() {
+        Catalogue catalogue = Catalogue.EMPTY.with(List.of(merge()));
+        assertThat(List.of(1, 2, 3)).allMatch(shard -> catalogue.jobOf(shard) != null);
+        assertThat(catalogue.nodes(3)).containsExactly("a");
+        assertThat(catalogue.isPlanned(3)).isTrue();
+        Catalogue writing = catalogue.with(List.of(merge().at(Job.Step.WRITE)));
+        assertThat(writing.isPlanned(3)).isFalse();
+        assertThat(writing.splittingParent(3)).isEqualTo(1);
+    }
+
+    @Test
+    void retiredShardsCountAsReplicasUntilTheyAreGoneAndNoIdIsUsedAgain() {
+        Merge merge = LOWER.mergeWith(UPPER, 3);
+        Catalogue catalogue = Catalogue.EMPTY.with(List.of(
+                new Catalogue.Listed(LOWER.retiredAsTarget(merge, MEMBERS), MEMBERS),
+                new Catalogue.Listed(UPPER.retiredAsSource(merge.at(9)), MEMBERS),
+                new Catalogue.Listed(merge.first(), MEMBERS)));
+        assertThat(catalogue.listed()).map(Catalogue.Listed::id).containsExactly(3);
+        assertThat(catalogue.retired()).map(Catalogue.Listed::id).containsExactly(1, 2);
+        assertThat(catalogue.replicasOn("a")).isEqualTo(3);
+
+        catalogue = catalogue.with(catalogue.markingGone(List.of(2, 4)));
+        assertThat(catalogue.shards()).as("shard 1 still names its child").containsExactly(1, 3);
+        assertThat(catalogue.gone()).hasToString("[2, 4]");
+        assertThat(catalogue.nextShardId()).isEqualTo(5);
     }
 
     /** A restore reads and writes these rows without this module. */

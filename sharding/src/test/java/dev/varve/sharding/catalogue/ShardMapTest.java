@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Merge;
 import dev.varve.storage.KeyRange;
 import dev.varve.testkit.Seeds;
 import java.util.ArrayList;
@@ -65,6 +66,96 @@ class ShardMapTest {
         assertThat(map.nodes(1)).containsExactly("a", "d");
         assertThat(map.nodes(2)).containsExactly("a", "b", "c");
         assertThat(map.nodes(9)).isEmpty();
+    }
+
+    @Test
+    void aMergeWaitsUntilBothPartnersHaveTheirFormerRanges() {
+        Merge merge = FIRST.mergeWith(SECOND, 4);
+        Descriptor target = FIRST.retiredAsTarget(merge, MEMBERS);
+
+        ShardMap map = map(ROOT, target);
+        assertThat(map.shards()).map(ShardMap.Shard::descriptor).containsExactly(FIRST, child(FIRST));
+        assertThat(map.shard(1).descriptor()).isEqualTo(target);
+
+        map = map.with(Catalogue.EMPTY, List.of(SECOND));
+        assertThat(ids(map.shards())).containsExactly(4, 3);
+        assertThat(map.isRetired(2)).isTrue();
+        assertThat(map.nodes(4)).containsExactly("a", "b", "c");
+    }
+
+    @Test
+    void theSourceOfAMergeLeadsToTheNodesOfTheTarget() {
+        ShardMap map = map(
+                ROOT, FIRST, SECOND.retiredAsSource(FIRST.mergeWith(SECOND, 4).at(77)));
+        assertThat(map.shardWith(bytes("n")).id()).isEqualTo(4);
+        assertThat(map.shardWith(bytes("n")).nodes()).containsExactly("a", "b", "c");
+    }
+
+    @Test
+    void eachKeyHasOneShardWhileShardsSplitMergeAndGo() {
+        Seeds.forEach(ShardMapTest.class, "eachKeyHasOneShardWhileShardsSplitMergeAndGo", 20, seed -> {
+            RandomGenerator random = Seeds.random(seed);
+            List<Descriptor> latest = new ArrayList<>(List.of(child(ROOT)));
+            List<Descriptor> all = new ArrayList<>(latest);
+            List<Catalogue> catalogues = new ArrayList<>(List.of(listing(Catalogue.EMPTY, latest)));
+            for (int id = 2; id < 60; id++) {
+                List<Descriptor> written = splitOrMerge(latest, id, random);
+                all.addAll(written);
+                Catalogue rows = listing(catalogues.getLast(), written);
+                catalogues.add(rows.with(rows.markingGone(rows.retired().stream()
+                        .map(Catalogue.Listed::id)
+                        .filter(_ -> random.nextInt(3) == 0)
+                        .toList())));
+            }
+            ShardMap map = map(ROOT);
+            for (int at = 0; at < catalogues.size(); at += random.nextInt(6)) {
+                map = map.with(catalogues.get(at), List.of(all.get(random.nextInt(all.size()))));
+                for (int first = 0; first < 256; first++) {
+                    byte[] key = {(byte) first};
+                    assertThat(map.shards().stream()
+                                    .filter(shard -> shard.range().contains(key)))
+                            .containsExactly(map.shardWith(key));
+                    assertThat(map.shardWith(key).id())
+                            .isGreaterThanOrEqualTo(
+                                    catalogues.get(at).listedWith(key).id());
+                }
+            }
+            Catalogue last = catalogues.getLast();
+            for (ShardMap end : List.of(map.with(last, List.of()), map(ROOT).with(Catalogue.EMPTY, all))) {
+                assertThat(end.shards()).map(ShardMap.Shard::descriptor).isEqualTo(latest);
+                ShardMap whole = end.with(last, all);
+                assertThat(all).allMatch(shard -> last.isGone(shard.id()) == (whole.shard(shard.id()) == null));
+            }
+        });
+    }
+
+    private static Catalogue listing(Catalogue rows, List<Descriptor> shards) {
+        return rows.with(shards.stream()
+                .map(shard -> new Catalogue.Listed(shard, MEMBERS))
+                .toList());
+    }
+
+    /** Changes some shards, which are in the order of their keys, and returns the new descriptors. */
+    private static List<Descriptor> splitOrMerge(List<Descriptor> latest, int id, RandomGenerator random) {
+        if (latest.size() > 1 && random.nextInt(5) < 2) {
+            int at = random.nextInt(latest.size() - 1);
+            Descriptor target = latest.remove(at + random.nextInt(2));
+            Descriptor source = latest.get(at);
+            Merge merge = target.mergeWith(source, id);
+            latest.set(at, merge.first());
+            return List.of(target.retiredAsTarget(merge, MEMBERS), source.retiredAsSource(merge.at(id)), merge.first());
+        }
+        byte[] key = {(byte) random.nextInt()};
+        for (int at = 0; at < latest.size(); at++) {
+            if (latest.get(at).has(key)
+                    && !Arrays.equals(key, latest.get(at).range().start())) {
+                Descriptor parent = latest.get(at).split(key, id, MEMBERS);
+                latest.set(at, parent);
+                latest.add(at + 1, child(parent));
+                return List.of(parent, child(parent));
+            }
+        }
+        return List.of();
     }
 
     @Test
