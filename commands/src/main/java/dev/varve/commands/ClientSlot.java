@@ -24,6 +24,11 @@ public record ClientSlot(String prefix, long number) {
         return id.origin() == RequestId.Origin.CLIENT ? of(id.name()) : null;
     }
 
+    /** Returns whether the key of a request's row belongs to a slot. */
+    static boolean hasRow(byte[] key) {
+        return RequestRecord.origin(key) == RequestId.Origin.CLIENT && of(RequestRecord.name(key)) != null;
+    }
+
     private static @Nullable ClientSlot of(byte[] name) {
         String text = new String(name, StandardCharsets.ISO_8859_1);
         int begin = text.indexOf(RequestId.USER_END) + 1;

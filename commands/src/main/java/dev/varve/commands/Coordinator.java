@@ -87,6 +87,11 @@ final class Coordinator {
         return writes.size();
     }
 
+    /** Returns whether this home has a decision row. */
+    boolean hasDecisions() {
+        return !decisions.isEmpty();
+    }
+
     // ---- For spanning writes ----
 
     /** Returns the id of a new attempt. */

@@ -37,6 +37,7 @@ final class DeadlineSweep {
 
     private final StateReader state;
     private final Predicate<byte[]> foreign;
+    private final Predicate<byte[]> copied;
 
     /** The next row to look at; null between passes. */
     private byte @Nullable [] from;
@@ -63,13 +64,17 @@ final class DeadlineSweep {
     private volatile long keys = -1;
 
     DeadlineSweep(StateReader state) {
-        this(state, _ -> false);
+        this(state, _ -> false, _ -> false);
     }
 
-    /** @param foreign accepts the keys of other shards, which count as absent */
-    DeadlineSweep(StateReader state, Predicate<byte[]> foreign) {
+    /**
+     * @param foreign accepts the keys of other shards, which count as absent
+     * @param copied accepts those of them that the shard copies for a merge. Their rows stay
+     */
+    DeadlineSweep(StateReader state, Predicate<byte[]> foreign, Predicate<byte[]> copied) {
         this.state = state;
         this.foreign = foreign;
+        this.copied = copied;
     }
 
     long keys() {
@@ -108,7 +113,9 @@ final class DeadlineSweep {
         }
         List<byte[]> rows = state.noteKeys(from, DeadlineRow.end(), rowsMax);
         List<byte[]> ofNoKey = rows.stream().filter(this::isStale).toList();
-        List<byte[]> stale = ofNoKey.stream().filter(row -> !isForFields(row)).toList();
+        List<byte[]> stale = ofNoKey.stream()
+                .filter(row -> !copied.test(DeadlineRow.key(row)) && !isForFields(row))
+                .toList();
         counted += rows.size() - ofNoKey.size();
         long indexedKeys = rows.size() < rowsMax ? state.indexedKeyCount() : 0;
         long now = state.clusterMicros();

@@ -59,7 +59,7 @@ record EndKeys(List<byte[]> rows, boolean waits, long liveRevision) implements O
                 keys.expire(key, stored, areStored);
             } else if (isOwn || (stored != null && stored.isCold()) || (areStored && EndFields.isFor(row, stored))) {
                 staying++;
-            } else if (areStored) {
+            } else if (areStored && !keys.prior().isCopied(key)) {
                 keys.deadlines().deleteRow(row);
             }
         }

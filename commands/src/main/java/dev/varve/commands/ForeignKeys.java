@@ -58,6 +58,15 @@ final class ForeignKeys {
         return locks != null;
     }
 
+    /** Returns whether a key belongs to the copy that the home makes for a merge. Opening an intake drops the run. */
+    boolean isCopied(byte[] key) {
+        return leader.isCopied(key);
+    }
+
+    boolean hasIntake() {
+        return leader.hasIntake();
+    }
+
     /** Returns the foreign keys, or stops the run. */
     StoredKeys keys() {
         return remote();

@@ -1,6 +1,7 @@
 package dev.varve.commands;
 
 import dev.varve.commands.shards.AttemptId;
+import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.LockId;
 import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.shards.PreparedRow;
@@ -79,6 +80,10 @@ final class HeldLock implements Role {
 
     Slice slice = Slice.EMPTY;
 
+    /** See {@link PreparedRow#retired}. */
+    @Nullable
+    Descriptor retired;
+
     /** The revision of the prepared row, or a lower one while it is in flight. */
     long revision;
 
@@ -124,7 +129,7 @@ final class HeldLock implements Role {
     }
 
     PreparedRow row(Slice changes) {
-        return new PreparedRow(attempt, List.copyOf(keys), ranges, changes);
+        return new PreparedRow(attempt, List.copyOf(keys), ranges, changes, retired);
     }
 
     /** Returns and removes the elements of a list. */

@@ -104,7 +104,7 @@ public final class KeyExpiry implements AutoCloseable {
     KeyExpiry(StateReader state, WriteSequencer sequencer) {
         this.state = state;
         this.sequencer = sequencer;
-        this.sweep = new DeadlineSweep(state, sequencer::isForeign);
+        this.sweep = new DeadlineSweep(state, sequencer::isForeign, sequencer::isCopied);
     }
 
     /** Starts to delete keys. Called once, when the state can be read. */

@@ -24,6 +24,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -64,6 +65,9 @@ final class Participant {
 
     /** The locks that are prepared, in the order of their revisions. */
     private final Set<HeldLock> prepared = new LinkedHashSet<>();
+
+    /** The one of these that freezes this shard as the source of a merge, or null. */
+    private @Nullable HeldLock freeze;
 
     private long lastNumber;
 
@@ -262,7 +266,10 @@ final class Participant {
     void prepare(ShardRequest.Prepare request, Consumer<ShardReply> caller) {
         HeldLock known = locks.get(request.attempt());
         if (known == null || !known.isPrepared() || !known.id.equals(request.lock())) {
-            withLock(request.attempt(), request.lock(), caller, lock -> prepare(lock, request.slice(), caller));
+            withLock(request.attempt(), request.lock(), caller, lock -> {
+                lock.retired = request.retired();
+                prepare(lock, request.slice(), caller);
+            });
         } else if (known.state == State.PREPARING) {
             known.callers.add(caller);
         } else {
@@ -306,6 +313,21 @@ final class Participant {
         lock.sinceNanos = steps.state().nanos();
         lock.askedNanos = lock.sinceNanos;
         prepared.add(lock);
+        if (lock.retired != null) {
+            freeze = lock;
+            steps.dropSlowRuns(); // Those without keys have not waited for the lock.
+        }
+    }
+
+    @Nullable
+    HeldLock freeze() {
+        return freeze;
+    }
+
+    /** Waits for the finish of a prepared lock. Passes null, or why it gave up. */
+    void awaitFinish(HeldLock lock, Consumer<@Nullable StoreException> then) {
+        lock.watchers.add(then);
+        failStalled();
     }
 
     private void rowWritten(HeldLock lock, PendingCommand write) {
@@ -366,6 +388,7 @@ final class Participant {
         SystemRows finish = frames -> {
             if (commits) {
                 lock.slice.addTo(CommitRevision.add(frames, lock.outcome));
+                Optional.ofNullable(retiredBy(lock)).ifPresent(retired -> retired.addTo(frames));
             }
             return frames.add(
                     FrameKind.DELETE, frames.frames() == 0, Frames.SYSTEM, PreparedRow.key(lock.attempt), NOTHING);
@@ -379,9 +402,17 @@ final class Participant {
         }
     }
 
+    /** Returns the descriptor that the finish of a decided lock writes, or null. */
+    private static @Nullable Descriptor retiredBy(HeldLock lock) {
+        return lock.retired == null || lock.outcome == ShardRequest.Finish.ABORTED
+                ? null
+                : lock.retired.finishedAt(lock.outcome);
+    }
+
     private void finishWritten(HeldLock lock, PendingCommand write) {
         StoreException failure = write.failure;
         if (lock.state != State.ENDED && failure == null) {
+            leader.decided(retiredBy(lock), null); // Before any command gets the keys.
             end(lock);
         } else if (lock.state != State.ENDED && failure != null) {
             lock.state = failure.outcomeUnknown() ? State.PREPARING : State.PREPARED;
@@ -489,6 +520,7 @@ final class Participant {
     void ended(HeldLock lock, @Nullable StoreException reason) {
         lock.state = State.ENDED;
         locks.remove(lock.attempt, lock);
+        freeze = lock == freeze ? null : freeze;
         releaseKeys(lock);
         if (lock.pieces != null) {
             lock.pieces.unlocked();
@@ -513,6 +545,7 @@ final class Participant {
                 rows.stream().sorted(Comparator.comparingLong(Found::revision)).toList()) {
             PreparedRow row = found.row;
             HeldLock lock = newLock(row.attempt(), Tenant.SYSTEM, row.keys(), row.ranges(), false);
+            lock.retired = row.retired();
             steps.admission().charge(lock.holder);
             keyMemory.charge(Tenant.SYSTEM, lock.keyBytes);
             lock.chargedBytes = lock.keyBytes;

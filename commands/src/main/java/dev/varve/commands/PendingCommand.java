@@ -319,6 +319,9 @@ final class PendingCommand implements WriteCallback {
     /** Returns new objects for the rows and keys that the command names or has used, some perhaps twice. */
     List<HeldKey> keys() {
         List<HeldKey> keys = new ArrayList<>(rows());
+        if (role != null) {
+            keys.addAll(role.rows());
+        }
         command.keys().forEach(key -> keys.add(new HeldKey(key)));
         used.forEach(key -> keys.add(new HeldKey(key.key)));
         return keys;

@@ -570,6 +570,11 @@ final class PriorState extends RunMemory {
         return foreign != null && !foreign.home.has(key);
     }
 
+    /** Returns whether a key belongs to the copy that this shard makes for a merge. Sweeps pass over it. */
+    boolean isCopied(byte[] key) {
+        return foreign != null && foreign.isCopied(key);
+    }
+
     private StoredKeys keysWith(Key key) {
         return foreign != null && key.isRemote ? foreign.keys() : applied;
     }

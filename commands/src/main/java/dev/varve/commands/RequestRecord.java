@@ -2,6 +2,7 @@ package dev.varve.commands;
 
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.users.User;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -93,6 +94,32 @@ public record RequestRecord(
                 .put((byte) origin.number())
                 .put(name)
                 .array();
+    }
+
+    /** Returns whether a key of the system keyspace is that of such a row. */
+    static boolean isRow(byte[] key) {
+        return key.length >= NAME_OFFSET && key[0] == TABLE;
+    }
+
+    /** Returns the keys of the generations that lookups search at a time, and of all later ones. */
+    static KeyRange liveRows(long timeMicros) {
+        return new KeyRange(bound(Math.max(0, generation(timeMicros) - 1), 0), new byte[] {TABLE + 1});
+    }
+
+    /** Returns the key that a row would have in another generation. */
+    static byte[] movedTo(byte[] key, long generation) {
+        return ByteBuffer.wrap(key.clone()).putInt(1, (int) generation).array();
+    }
+
+    /** Returns who has chosen the name in the key of a row. */
+    static RequestId.@Nullable Origin origin(byte[] key) {
+        return RequestId.Origin.of(key[NAME_OFFSET - 1]);
+    }
+
+    /** Returns whether a value replaces another one of the same row. Only a node's higher number does. */
+    static boolean replaces(byte[] key, byte[] value, byte[] existing) {
+        return origin(key) == RequestId.Origin.NODE
+                && Arrays.compareUnsigned(decode(value).mark, decode(existing).mark) > 0;
     }
 
     /** Returns the request name in the key of a row. */

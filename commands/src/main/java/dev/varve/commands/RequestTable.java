@@ -113,14 +113,18 @@ final class RequestTable {
         }
     }
 
+    /** Returns the present generation. It never returns, even if the clock goes back. */
+    synchronized long generation() {
+        return Math.max(RequestRecord.generation(state.timeMicros()), forgotten + 1);
+    }
+
     /** Creates the row for a command, or returns null if the command has no name. */
     synchronized @Nullable RequestRecord note(Command command) {
         RequestId id = command.request();
         if (id == null) {
             return null;
         }
-        // A generation never returns, even if the clock goes back.
-        long now = Math.max(RequestRecord.generation(state.timeMicros()), forgotten + 1);
+        long now = generation();
         boolean forgets = now - 1 > forgotten;
         if (forgets) {
             forgotten = now - 1;

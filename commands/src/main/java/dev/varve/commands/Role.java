@@ -2,6 +2,7 @@ package dev.varve.commands;
 
 import dev.varve.commands.shards.LockSet;
 import dev.varve.storage.StoreException;
+import java.util.List;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
@@ -14,6 +15,11 @@ interface Role {
     /** The command is first on all its keys. Returns whether the sequencer decides it as usual. */
     default boolean takeTurn() {
         return true;
+    }
+
+    /** Returns new objects for the rows of the system on which the command queues besides its keys. */
+    default List<HeldKey> rows() {
+        return List.of();
     }
 
     /** Returns the command whose keys a run uses. */

@@ -61,7 +61,7 @@ public final class RowSweeper implements AutoCloseable {
     private static final Result DONE = new Result(null, 0, null);
 
     /** Deletes the rows of a generation that the head does not name, or folds a piece of its patch. */
-    private record Sweep(Generation generation, StateReader state) implements Operation {
+    record Sweep(Generation generation, StateReader state) implements Operation {
 
         @Override
         public List<byte[]> keys() {
@@ -80,7 +80,7 @@ public final class RowSweeper implements AutoCloseable {
             PriorState.Key key = prior.key(generation.key(), PriorState.Need.HEAD);
             Head head = key.isHead ? prior.head(key) : null;
             long number = generation.number();
-            if (head != null && head.generation() == number) {
+            if ((head != null && head.generation() == number) || prior.isCopied(generation.key())) {
                 return DONE;
             } else if (head == null || head.patch() != number || number == 0) {
                 view.dropRows(generation);
@@ -235,7 +235,7 @@ public final class RowSweeper implements AutoCloseable {
         try {
             byte[] key = generation.key();
             Head head = sequencer.isForeign(key) ? null : Head.of(state.keys().key(key, -1, false));
-            return head == null || head.generation() != generation.number();
+            return (head == null || head.generation() != generation.number()) && !sequencer.isCopied(key);
         } catch (StoreException e) {
             return false; // The head may be repaired.
         }

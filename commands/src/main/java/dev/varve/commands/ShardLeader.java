@@ -2,6 +2,9 @@ package dev.varve.commands;
 
 import dev.varve.commands.shards.DecisionRow;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Intake;
+import dev.varve.commands.shards.MergeHost;
+import dev.varve.commands.shards.MergeOrders;
 import dev.varve.commands.shards.PreparedRow;
 import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.shards.ShardReply;
@@ -54,7 +57,11 @@ public final class ShardLeader {
     }
 
     /** The rows from which an epoch begins. */
-    record Rows(Descriptor descriptor, List<Participant.Found> prepared, List<Coordinator.Decision> decisions) {}
+    record Rows(
+            Descriptor descriptor,
+            @Nullable Intake intake,
+            List<Participant.Found> prepared,
+            List<Coordinator.Decision> decisions) {}
 
     private record Raise(long floor, List<Consumer<ShardReply>> callers) {}
 
@@ -68,8 +75,14 @@ public final class ShardLeader {
     private final Group group;
     private final Coordinator coordinator;
     private final Participant participant;
+    private final Merges merges;
 
-    /** Written under the lock. It includes every split that has ended. */
+    /** Each epoch has its own. Written under the lock. */
+    private volatile MergeTarget mergeTarget;
+
+    private volatile @Nullable MergeHost mergeHost;
+
+    /** Written under the lock. It includes every split and merge that has ended. */
     private volatile Descriptor descriptor = Descriptor.UNSHARDED;
 
     /** Why this node decides nothing now, or null. */
@@ -99,6 +112,8 @@ public final class ShardLeader {
         this.runs = runs;
         this.coordinator = new Coordinator(this);
         this.participant = new Participant(this);
+        this.merges = new Merges(this, coordinator, participant);
+        this.mergeTarget = new MergeTarget(this, coordinator, null);
     }
 
     // ---- For other nodes and jobs ----
@@ -153,7 +168,16 @@ public final class ShardLeader {
 
     /** Readers ask at the same time, and by replicas that are behind. A second raise would pass their floor. */
     private void raise(long floor, Consumer<ShardReply> caller) {
-        if (floor > 0 && steps.state().settledRevision() >= floor) {
+        HeldLock freeze = participant.freeze();
+        if (freeze != null && !has(PlantedBug.RAISE_IGNORES_FREEZE)) { // The merged shard may write below the floor.
+            participant.awaitFinish(freeze, failure -> {
+                if (failure == null) {
+                    raise(floor, caller);
+                } else {
+                    reply(caller, ShardReply.of(failure));
+                }
+            });
+        } else if (floor > 0 && steps.state().settledRevision() >= floor) {
             reply(caller, new ShardReply.Done(steps.state().revision()));
         } else if (floor > 0 && raise != null && raise.floor >= floor) {
             raise.callers.add(caller);
@@ -222,6 +246,7 @@ public final class ShardLeader {
                         StoreException.Kind.OVERLOADED, "the order to split shard " + id + " is out of date");
             }
             requireNoSplit();
+            mergeTarget.requireNoIntake();
             Split next = new Split(this, descriptor.split(key, child, members), callback);
             split = next;
             next.start();
@@ -243,7 +268,7 @@ public final class ShardLeader {
         });
     }
 
-    private void requireNoSplit() {
+    void requireNoSplit() {
         if (split != null) {
             throw new StoreException(StoreException.Kind.OVERLOADED, "shard " + id + " is being split already");
         }
@@ -259,6 +284,8 @@ public final class ShardLeader {
             Descriptor shard = descriptor;
             if (!shard.isSharded()) {
                 throw new StoreException(StoreException.Kind.INVALID_ARGUMENT, "the cluster has no shards to trim");
+            } else if (!has(PlantedBug.TRIM_IGNORES_INTAKE)) {
+                mergeTarget.requireNoIntake();
             }
             write(
                     frames -> Trim.addTo(frames, shard),
@@ -267,12 +294,20 @@ public final class ShardLeader {
         });
     }
 
+    /** Returns what takes the orders of merges. */
+    public MergeOrders merges() {
+        return merges;
+    }
+
+    /** Lets this shard be the target of merges. */
+    public void mergeThrough(MergeHost host) {
+        mergeHost = host;
+    }
+
     private void order(Consumer<Outcome> callback, Runnable order) {
         steps.locked(() -> {
             try {
-                if (refusal != null) {
-                    throw refusal;
-                }
+                requireLeading();
                 order.run();
             } catch (StoreException e) {
                 steps.later(() -> callback.accept(new Outcome.Failed(e)));
@@ -280,8 +315,14 @@ public final class ShardLeader {
         });
     }
 
+    void requireLeading() {
+        if (refusal != null) {
+            throw refusal;
+        }
+    }
+
     private void requireVersion(long expected) {
-        if (descriptor.version() != expected) {
+        if (descriptor.version() != expected || descriptor.isRetired()) {
             throw WrongShard.failure(descriptor);
         }
     }
@@ -292,6 +333,15 @@ public final class ShardLeader {
             return; // Its epoch has ended.
         }
         split = null;
+        decided(after, failure);
+    }
+
+    /**
+     * Called when a write of this epoch has ended that may change the descriptor or the intake.
+     *
+     * @param after the descriptor if the write has committed a new one
+     */
+    void decided(@Nullable Descriptor after, @Nullable StoreException failure) {
         if (after != null) {
             adopt(after);
         } else if (failure != null && failure.outcomeUnknown()) {
@@ -301,6 +351,9 @@ public final class ShardLeader {
 
     private void adopt(Descriptor next) {
         descriptor = next;
+        if (next.isRetired()) {
+            steps.endSweeps();
+        }
         if (next.isSharded()) {
             steps.later(() -> calls.learn(next));
         }
@@ -313,16 +366,40 @@ public final class ShardLeader {
         return descriptor;
     }
 
+    /** Returns whether an intake is open. Any thread may call this. */
+    boolean hasIntake() {
+        return mergeTarget.copied() != null;
+    }
+
+    /** Returns whether a key belongs to the copy of an open intake. Any thread may call this. */
+    boolean isCopied(byte[] key) {
+        KeyRange copied = mergeTarget.copied();
+        return copied != null && copied.contains(key) && !has(PlantedBug.SWEEP_IGNORES_INTAKE);
+    }
+
+    /** Returns the write of a split or merge that is in flight, or null. Nothing is decided meanwhile. */
+    private @Nullable PendingCommand splitting() {
+        return split != null && split.isProposed() ? split.command : mergeTarget.decision();
+    }
+
     /** Called for a command that is first on its keys. Returns whether the sequencer decides it as usual. */
     boolean takeTurn(PendingCommand pending) {
         Role role = pending.role;
+        PendingCommand splitting = splitting();
+        HeldLock freeze = participant.freeze();
         if (refusal != null) {
             steps.refuse(pending, refusal);
             return false;
         } else if (has(PlantedBug.PUT_FOLLOWS_SPLIT) && pending.waiting && role == null && pending.isPlain()) {
             return true;
-        } else if (split != null && split.isProposed()) {
-            steps.waiting().awaitEnd(pending, split.command);
+        } else if (splitting != null) {
+            steps.waiting().awaitEnd(pending, splitting);
+            return false;
+        } else if (freeze != null && pending != freeze.holder && !has(PlantedBug.COMMAND_IGNORES_FREEZE)) {
+            awaitThaw(pending, freeze);
+            return false;
+        } else if (descriptor.isRetired() && !logsTime(pending.command)) {
+            steps.refuse(pending, WrongShard.failure(descriptor));
             return false;
         } else if (role != null && !(role instanceof SpanningWrite)) {
             return role.takeTurn();
@@ -335,6 +412,24 @@ public final class ShardLeader {
             return false;
         }
         return (role == null ? coordinator.adopt(pending) : role).takeTurn();
+    }
+
+    /** A frozen source decides nothing, since the target would not copy it. Only commands without keys get here. */
+    private void awaitThaw(PendingCommand pending, HeldLock freeze) {
+        steps.memory().reduce(pending, 0);
+        steps.waiting().enqueue(pending);
+        participant.awaitFinish(freeze, failure -> {
+            if (failure == null) {
+                steps.waiting().wake(pending);
+            } else if (pending.waiting) {
+                steps.refuse(pending, failure);
+            }
+        });
+    }
+
+    /** A read that began before the merge may need the time before it checks the descriptor. */
+    private static boolean logsTime(Command command) {
+        return !command.operations().isEmpty() && command.operations().getFirst() instanceof ExpiryTime;
     }
 
     /** Called when a command has begun to wait for its keys. */
@@ -383,8 +478,11 @@ public final class ShardLeader {
             if (row == null && id != Descriptor.ROOT) {
                 throw new StoreException(StoreException.Kind.CORRUPTION, "shard " + id + " has no descriptor");
             }
+            Entry intake =
+                    row == null ? null : state.lookupNote(Intake.key(), false).entry();
             Rows rows = new Rows(
                     row == null ? Descriptor.UNSHARDED : Descriptor.decode(row.value()),
+                    intake == null ? null : Intake.decode(intake.value()),
                     new ArrayList<>(),
                     new ArrayList<>());
             if (row != null) {
@@ -401,7 +499,7 @@ public final class ShardLeader {
             return rows;
         } catch (StoreException e) {
             if (id == Descriptor.ROOT && !group.isSharded()) { // Damage in other rows must not stop such a cluster.
-                return new Rows(Descriptor.UNSHARDED, List.of(), List.of());
+                return new Rows(Descriptor.UNSHARDED, null, List.of(), List.of());
             }
             group.handOver(e);
             return null;
@@ -416,6 +514,8 @@ public final class ShardLeader {
         steps.proposer().settleUpTo(participant::oldestPrepare);
         participant.resume(rows.prepared);
         coordinator.resume(rows.decisions);
+        mergeTarget = new MergeTarget(this, coordinator, rows.intake);
+        mergeTarget.pull();
         if (!rows.prepared.isEmpty() || !rows.decisions.isEmpty()) {
             after(0, this::tick);
         }
@@ -425,6 +525,7 @@ public final class ShardLeader {
         refusal = reason;
         split = null;
         raise = null;
+        mergeTarget.suspend(reason);
         coordinator.suspend(reason);
         participant.suspend(reason);
     }
@@ -433,6 +534,15 @@ public final class ShardLeader {
 
     long term() {
         return term;
+    }
+
+    MergeTarget mergeTarget() {
+        return mergeTarget;
+    }
+
+    @Nullable
+    MergeHost mergeHost() {
+        return mergeHost;
     }
 
     boolean has(PlantedBug planted) {
@@ -531,7 +641,7 @@ public final class ShardLeader {
             split.tick(now);
         }
         boolean hasLocks = participant.tick(now);
-        boolean hasDecisions = coordinator.tick(now, split == null || !split.isProposed());
+        boolean hasDecisions = coordinator.tick(now, splitting() == null);
         if (hasLocks || hasDecisions || split != null) {
             tickLater();
         }
@@ -545,7 +655,7 @@ public final class ShardLeader {
         return new StoreException(StoreException.Kind.OVERLOADED, "its leader lacks memory for further writes");
     }
 
-    private static StoreException notLeading() {
+    static StoreException notLeading() {
         return new StoreException(StoreException.Kind.NO_LEADER, "this node is not the leader; nothing was written");
     }
 }

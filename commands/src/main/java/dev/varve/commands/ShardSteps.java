@@ -95,6 +95,21 @@ final class ShardSteps {
         sequencer.slowRuns.start(pending);
     }
 
+    long requestGeneration() {
+        return sequencer.requestGeneration();
+    }
+
+    /** Lets expiry look at all deadlines again. */
+    void checkDeadlines() {
+        sequencer.expiry().check();
+    }
+
+    /** Ends expiry and the sweeps until the next epoch. */
+    void endSweeps() {
+        sequencer.expiry().end();
+        sequencer.sweeper().end();
+    }
+
     void dropSlowRuns() {
         decider.dropSlowRuns();
     }

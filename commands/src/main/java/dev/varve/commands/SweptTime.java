@@ -34,7 +34,11 @@ record SweptTime(long micros) implements Operation {
 
     @Override
     public Result apply(KeyView view) {
-        ((WriteView) view).deadlines().note(this);
+        WriteView keys = (WriteView) view;
+        ForeignKeys shard = keys.prior().foreign;
+        if (shard == null || !shard.hasIntake()) { // Expiry passes over the deadlines of a merge's copy.
+            keys.deadlines().note(this);
+        }
         return Result.of(0);
     }
 

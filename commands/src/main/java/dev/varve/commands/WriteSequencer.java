@@ -315,6 +315,17 @@ public final class WriteSequencer {
         return leader != null && !leader.descriptor().has(key);
     }
 
+    /** Returns whether a key belongs to the copy that this shard makes for a merge. Never blocks. */
+    boolean isCopied(byte[] key) {
+        ShardLeader leader = shard;
+        return leader != null && leader.isCopied(key);
+    }
+
+    /** Returns the present generation of request rows. */
+    long requestGeneration() {
+        return requests.generation();
+    }
+
     /** Returns what deletes the keys that have expired. The owner of this sequencer starts and closes it. */
     public KeyExpiry expiry() {
         return expiry;

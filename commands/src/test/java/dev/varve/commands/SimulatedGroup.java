@@ -2,6 +2,7 @@ package dev.varve.commands;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.varve.commands.shards.Intake;
 import dev.varve.commands.shards.Slice;
 import dev.varve.storage.format.CommitRevision;
 import dev.varve.storage.format.FrameKind;
@@ -21,7 +22,7 @@ final class SimulatedGroup {
     final SimulatedShards cluster;
     final int id;
     final List<LogEntry> log;
-    final List<SimulatedReplica> replicas;
+    List<SimulatedReplica> replicas;
 
     /** The revisions of the shards lie seconds apart, so that only floors keep them in order. */
     final long revisionSkew;
@@ -32,7 +33,14 @@ final class SimulatedGroup {
     @Nullable
     SimulatedReplica leader;
 
+    /** The clock of a child is not behind that of its parent, so no time goes back. */
+    long clockSkewMicros;
+
+    /** The difference between the time that counts generations and the clock. It stands for the shard's jumps. */
+    long steadySkewMicros;
+
     boolean isFull;
+    boolean isGone;
 
     private long settledRevision;
     private boolean elects;
@@ -43,8 +51,24 @@ final class SimulatedGroup {
         this.id = id;
         this.log = new ArrayList<>(inherited);
         this.revisionSkew = cluster.random.nextLong(5_000_000);
-        this.replicas =
-                Stream.generate(() -> new SimulatedReplica(this)).limit(3).toList();
+        this.replicas = newReplicas();
+    }
+
+    private List<SimulatedReplica> newReplicas() {
+        return Stream.generate(() -> new SimulatedReplica(this)).limit(3).toList();
+    }
+
+    /** Replaces all replicas by new ones, which have only the log. The former ones send nothing more. */
+    void cutPower() {
+        elect();
+        replicas.forEach(replica -> replica.node.hasPower = false);
+        replicas = newReplicas();
+    }
+
+    /** Ends the group of a retired shard. */
+    void delete() {
+        cutPower();
+        isGone = true;
     }
 
     long revision() {
@@ -85,7 +109,9 @@ final class SimulatedGroup {
     private void findWinner() {
         cluster.after(cluster.random.nextDouble(80), () -> {
             SimulatedReplica winner = replicas.get(cluster.random.nextInt(replicas.size()));
-            if (winner.isFollower()) {
+            if (isGone) {
+                return;
+            } else if (winner.isFollower()) {
                 elects = false;
                 leader = winner;
                 winner.lead(++term);
@@ -98,22 +124,27 @@ final class SimulatedGroup {
     void commit(LogEntry entry) {
         log.add(entry);
         long[] commitRevision = {entry.revision};
+        boolean[] isPage = {false};
         Slice.forEach(entry.frames, frame -> {
+            isPage[0] |= Intake.isPut(frame);
             if (frame.kind() == FrameKind.COMMIT_REVISION) {
                 commitRevision[0] = CommitRevision.namedBy(frame, 0);
                 check(commitRevision[0] < entry.revision, "a finish does not exceed its decision");
-            } else if (frame.kind() == FrameKind.PUT && frame.keyspace() == Frames.USER) {
+            } else if (frame.kind() == FrameKind.PUT && frame.keyspace() == Frames.USER && !isPage[0]) {
                 Long before = cluster.commitRevisions.put(new String(frame.key(), UTF_8), commitRevision[0]);
                 check(before == null || before < commitRevision[0], "the commit revisions of a key do not ascend");
                 check(commitRevision[0] > settledRevision, "a write has a commit revision that was settled");
             } else if (frame.kind() == FrameKind.SPLIT) {
                 SimulatedGroup child =
                         new SimulatedGroup(cluster, frame.payload().getInt(frame.valueOffset()), log);
+                child.clockSkewMicros = clockSkewMicros + 3000L * (child.id - id);
+                child.steadySkewMicros = steadySkewMicros;
                 check(cluster.groups.put(child.id, child) == null, "a child is split off twice");
                 child.elect();
             }
         });
         settledRevision = Math.max(settledRevision, Math.min(entry.settledLimit, entry.revision));
+        cluster.onCommit.accept(this, entry);
     }
 
     private void check(boolean holds, String violation) {

@@ -30,6 +30,7 @@ final class SimulatedReplica implements ShardLeader.Group {
     final SimulatedStore store;
     final WriteSequencer sequencer;
     final ShardLeader leader;
+    final SimulatedShards.Node node;
 
     /** Whether the sequencer is resumed. */
     boolean decides;
@@ -56,8 +57,9 @@ final class SimulatedReplica implements ShardLeader.Group {
                 ? new WriteSequencer(store, log, cluster::soon, SequencerLimits.defaults())
                 : new WriteSequencer(store, log, cluster::soon, cluster.memory);
         sequencer.suspend(notLeading());
-        this.leader = sequencer.shard(group.id, cluster.new Node(), this, new ThreadShare(2));
-        leader.bug = cluster.bug == null ? null : cluster.bug.inLeader;
+        this.node = cluster.new Node();
+        this.leader = sequencer.shard(group.id, node, this, new ThreadShare(2));
+        equip();
         sequencer.raiseLevelBy(this::raiseLevel);
     }
 
@@ -67,6 +69,14 @@ final class SimulatedReplica implements ShardLeader.Group {
         } else {
             cluster.level = Math.max(cluster.level, level);
             callback.accept(null);
+        }
+    }
+
+    /** Gives the leader the planted bug and the pages of merges. */
+    void equip() {
+        leader.bug = cluster.bug == null ? cluster.planted : cluster.bug.inLeader;
+        if (cluster.mergeHost != null) {
+            leader.mergeThrough(cluster.mergeHost);
         }
     }
 

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.MergeHost;
 import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
@@ -33,6 +34,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiConsumer;
 import java.util.function.BiPredicate;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -133,6 +135,19 @@ final class SimulatedShards {
     private final boolean stalls;
 
     long nanos;
+
+    /** The id of the next new shard. */
+    int nextShard = 1;
+
+    /** What the replicas get when they are {@linkplain SimulatedReplica#equip equipped}, unless there is a bug. */
+    @Nullable
+    PlantedBug planted;
+
+    @Nullable
+    MergeHost mergeHost;
+
+    /** Sees each entry once it is in the log of its group. */
+    BiConsumer<SimulatedGroup, SimulatedGroup.LogEntry> onCommit = (_, _) -> {};
 
     /** The number of tasks that have been given to the threads for waiting. */
     int waitingTasks;
@@ -240,19 +255,19 @@ final class SimulatedShards {
     /** Takes the steps of a split job. Each is repeated until it succeeds. */
     void split(byte @Nullable [] key, Runnable then) {
         Descriptor before = key == null ? Descriptor.UNSHARDED : Objects.requireNonNull(catalogue.shardWith(key));
-        int child = groups.size();
+        int child = nextShard++;
         Descriptor parent = before.split(key, child, List.of());
         order(
                 before.id(),
                 (leader, callback) -> leader.split(before.version(), key, child, List.of(), callback),
                 () -> {
                     catalogue.learn(parent);
-                    order(
-                            child,
-                            (leader, callback) -> leader.trim(1, callback),
-                            () -> order(
-                                    parent.id(), (leader, callback) -> leader.trim(parent.version(), callback), then));
+                    trim(child, 1, () -> trim(parent.id(), parent.version(), then));
                 });
+    }
+
+    void trim(int shard, long version, Runnable then) {
+        order(shard, (leader, callback) -> leader.trim(version, callback), then);
     }
 
     private interface Order {
@@ -327,7 +342,10 @@ final class SimulatedShards {
 
     private void deliver(int shard, ShardRequest request, Consumer<ShardReply> caller) {
         SimulatedReplica replica = group(shard).believedLeader();
-        if (replica == null) {
+        if (group(shard).isGone && (request instanceof ShardRequest.Ask || request instanceof ShardRequest.Finish)) {
+            soon(() -> caller.accept(new ShardReply.Done(ShardRequest.Finish.ABORTED)));
+            return;
+        } else if (replica == null) {
             caller.accept(new ShardReply.Unavailable("no leader"));
             return;
         }
@@ -397,15 +415,19 @@ final class SimulatedShards {
     final class Node implements ShardCalls {
         private final Map<Integer, Descriptor> known = new TreeMap<>();
 
+        boolean hasPower = true;
+
         @Override
         public @Nullable Descriptor shardWith(byte[] key) {
             if (this != catalogue && (!faulty || known.isEmpty() || random.nextInt(200) == 0)) {
                 List.copyOf(catalogue.known.values()).forEach(this::learn);
             }
-            return known.values().stream()
+            Descriptor found = known.values().stream()
                     .filter(shard -> shard.has(key))
                     .reduce((older, newer) -> newer)
                     .orElse(null);
+            boolean isUnknown = found == null || group(found.id()).isGone;
+            return isUnknown && this != catalogue ? catalogue.shardWith(key) : found;
         }
 
         @Override
@@ -416,7 +438,11 @@ final class SimulatedShards {
 
         @Override
         public void call(int shard, ShardRequest request, Consumer<ShardReply> reply) {
-            sendSpoilt(shard, request, reply);
+            if (hasPower) {
+                sendSpoilt(shard, request, reply);
+            } else { // A run that waits for ever would stop the simulation.
+                soon(() -> reply.accept(new ShardReply.Unavailable("no power")));
+            }
         }
 
         @Override

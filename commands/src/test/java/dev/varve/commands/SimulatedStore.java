@@ -107,7 +107,7 @@ final class SimulatedStore implements StateReader, StoredKeys {
                 map.put(
                         key,
                         new Stored(
-                                revision,
+                                frame.reportedRevision(revision),
                                 frame.deadlineMicros(),
                                 frame.hasAttributes(),
                                 frame.valueLength(),
@@ -244,10 +244,9 @@ final class SimulatedStore implements StateReader, StoredKeys {
         return revision;
     }
 
-    /** The clocks of the shards differ by milliseconds. Younger shards are ahead, so no time goes back. */
     @Override
     public long clusterMicros() {
-        return FIRST_MICROS + cluster.nanos / 1000 + 3000L * group.id;
+        return FIRST_MICROS + cluster.nanos / 1000 + group.clockSkewMicros;
     }
 
     @Override
@@ -257,7 +256,7 @@ final class SimulatedStore implements StateReader, StoredKeys {
 
     @Override
     public long timeMicros() {
-        return clusterMicros();
+        return clusterMicros() + group.steadySkewMicros;
     }
 
     @Override

@@ -3,6 +3,7 @@ package dev.varve.commands;
 import static dev.varve.commands.SimulatedShards.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.SimulatedMerges.MergeBug;
 import dev.varve.commands.SimulatedShards.Bug;
 import dev.varve.commands.shards.DecisionRow;
 import dev.varve.commands.shards.PreparedRow;
@@ -12,6 +13,7 @@ import dev.varve.testkit.history.SerializabilityChecker;
 import dev.varve.testkit.history.Transaction;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
@@ -40,9 +42,23 @@ class SpanningSimulationTest {
         final SimulatedClients clients;
         private boolean splits;
 
+        /** Null if the shards are only split. */
+        private @Nullable SimulatedMerges merges;
+
         Simulation(long seed, @Nullable Bug bug) {
             cluster = new SimulatedShards(seed, bug).splitAt("d", "h");
             clients = new SimulatedClients(cluster);
+        }
+
+        /** Lets the shards be split and merged all the time. */
+        SimulatedMerges merge(@Nullable MergeBug bug) {
+            SimulatedMerges jobs = new SimulatedMerges(cluster, bug);
+            merges = jobs;
+            return jobs;
+        }
+
+        private boolean isIdle() {
+            return clients.open == 0 && !splits && (merges == null || merges.open == 0);
         }
 
         /** Returns the violations. */
@@ -66,22 +82,30 @@ class SpanningSimulationTest {
                 cluster.groupWith(bytes(anyKey())).upset();
                 then.run();
             }));
-            splitInTurn(List.of("f", "b", "i"));
+            if (merges == null) {
+                splitInTurn(List.of("f", "b", "i"));
+            } else {
+                merges.start();
+            }
             cluster.runFor(MILLIS);
 
             cluster.faulty = false;
-            cluster.runUntil(() -> clients.open == 0 && !splits);
+            cluster.runUntil(this::isIdle);
             cluster.runFor(12_000);
             int answered = clients.history.size();
             clients.readEverything();
-            cluster.runUntil(() -> clients.open == 0);
+            Optional.ofNullable(merges).ifPresent(SimulatedMerges::repeatRequests);
+            cluster.runUntil(this::isIdle);
+            Optional.ofNullable(merges).ifPresent(SimulatedMerges::checkAtRest);
 
             List<String> violations = new ArrayList<>(cluster.violations);
             violations.addAll(SerializabilityChecker.check(clients.history));
             if (clients.history.stream().skip(answered).anyMatch(read -> read.outcome() != Kind.DONE)) {
                 violations.add("a key cannot be read after the faults");
             }
-            cluster.groups.values().forEach(group -> checkAtRest(group, violations));
+            cluster.groups.values().stream()
+                    .filter(group -> !group.isGone)
+                    .forEach(group -> checkAtRest(group, violations));
             return violations;
         }
 
@@ -166,6 +190,32 @@ class SpanningSimulationTest {
                         .anyMatch(seed -> new SimulatedPieces(seed, PlantedBug.LATE_PIECE)
                                 .run()
                                 .contains("the collection has wrong rows")))
+                .isTrue();
+    }
+
+    @Test
+    void mergesKeepAllKeysAndRequests() {
+        int[] counts = {0, 0};
+        Seeds.forEach(getClass(), "mergesKeepAllKeysAndRequests", Seeds.count(100), seed -> {
+            Simulation simulation = new Simulation(seed, null);
+            SimulatedMerges merges = simulation.merge(null);
+            assertThat(simulation.run()).isEmpty();
+            counts[0] += merges.merged;
+            counts[1] += merges.cancelled;
+        });
+
+        assertThat(counts[0] + counts[1]).as("merges that have ended").isPositive();
+    }
+
+    @Tag("proof")
+    @ParameterizedTest
+    @EnumSource
+    void aPlantedBugInMergesIsFound(MergeBug bug) {
+        assertThat(LongStream.rangeClosed(1, SEEDS_FOR_A_BUG).anyMatch(seed -> {
+                    Simulation simulation = new Simulation(seed, null);
+                    var _ = simulation.merge(bug);
+                    return simulation.run().stream().anyMatch(found -> found.contains(bug.violation));
+                }))
                 .isTrue();
     }
 

@@ -126,8 +126,12 @@ final class Reading implements ReadRequest {
         RevisionToken least = terms.least();
         if (least == null) {
             whenConsistent(then);
-            return;
+        } else {
+            whenAtLeast(least, () -> whenNotFrozen(then));
         }
+    }
+
+    private void whenAtLeast(RevisionToken least, Runnable then) {
         terms.requireIncarnation(store.incarnation());
         if (least.revision() <= store.revision()) {
             whenConsistent(then);
@@ -399,8 +403,21 @@ final class Reading implements ReadRequest {
         List<KeyRange> awaited = ranges.stream().filter(this::meetsPrepared).toList();
         if (awaited.isEmpty()) {
             then.run();
-            return;
+        } else {
+            awaitPrepared(awaited, then);
         }
+    }
+
+    /** The source of a merge can pass a revision whose writes lie in the merged shard. So it must finish first. */
+    private void whenNotFrozen(Runnable then) {
+        if (view == null || view.prepared().frozen() == null) {
+            then.run();
+        } else {
+            awaitPrepared(List.of(KeyRange.all()), then);
+        }
+    }
+
+    private void awaitPrepared(List<KeyRange> awaited, Runnable then) {
         request.waitsFor(ReadRequest.Wait.LOCK);
         await(
                 done -> {
@@ -445,7 +462,7 @@ final class Reading implements ReadRequest {
     /** Goes on once this replica has a revision. If it is lower, the leader raises the shard. */
     void whenRaised(long floor, Runnable then) {
         if (shard == null || store.revision() >= floor) {
-            then.run();
+            whenNotFrozen(then);
             return;
         }
         int id = shard.shard();
@@ -461,7 +478,7 @@ final class Reading implements ReadRequest {
                                             "shard " + id + " lies within the range, and has no leader");
                             });
                 }),
-                () -> whenApplied(floor, then));
+                () -> whenApplied(floor, () -> whenNotFrozen(then)));
     }
 
     /** Returns whether another replica of the shard, or this one a little later, may answer after a failure. */

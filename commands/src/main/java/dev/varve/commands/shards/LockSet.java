@@ -5,6 +5,7 @@ import dev.varve.commands.shards.ShardReply.Locked;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Stored;
+import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -623,14 +624,22 @@ public final class LockSet implements AutoCloseable {
 
     /** Asks each shard to write a prepared row. */
     public void prepare(IntFunction<Slice> slices, Consumer<@Nullable Setback> done) {
+        prepareWith(part -> new ShardRequest.Prepare(attempt, part.held().lock(), slices.apply(part.shard)), done);
+    }
+
+    /** Asks the only shard, the source of a merge, to write the prepared row that freezes it. */
+    public void freeze(Descriptor retired, Consumer<@Nullable Setback> done) {
+        prepareWith(
+                part -> new ShardRequest.Prepare(
+                        attempt, part.held().lock(), Slice.EMPTY, ClusterLevel.VERSION_0_5, retired),
+                done);
+    }
+
+    private void prepareWith(Function<Part, ShardRequest> request, Consumer<@Nullable Setback> done) {
         synchronized (this) {
             prepares = true;
         }
-        callAll(
-                parts,
-                part -> new ShardRequest.Prepare(attempt, part.held().lock(), slices.apply(part.shard)),
-                this::isDone,
-                done);
+        callAll(parts, request, this::isDone, done);
     }
 
     private synchronized boolean isDone(Part part, ShardReply reply) {

@@ -35,7 +35,10 @@ public record Setback(Next next, StoreException failure) {
                 of(
                         Next.PAUSE,
                         "shard " + shard + " is not available: " + unavailable.reason() + " (" + Outage.REMEDY + ")");
-            case ShardReply.Moved _ -> of(Next.PAUSE, "shard " + shard + " has been split");
+            case ShardReply.Moved moved ->
+                of(
+                        Next.PAUSE,
+                        "shard " + shard + " has been " + (moved.descriptor().isRetired() ? "merged" : "split"));
             case ShardReply.Busy _ -> of(Next.REPEAT, "other commands use the keys in shard " + shard);
             default -> of(Next.REPEAT, "a lock in shard " + shard + " was lost, or one of its keys has expired");
         };

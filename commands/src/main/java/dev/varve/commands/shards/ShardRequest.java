@@ -84,8 +84,18 @@ public sealed interface ShardRequest {
      * Writes a {@link PreparedRow} if the lock is valid. The reply {@code Done} has the revision of the row.
      *
      * @param level the level that the shard needs for the slice; 0 if every shard has it
+     * @param retired null unless the shard is the source of a merge: see {@link PreparedRow#retired}
      */
-    record Prepare(AttemptId attempt, LockId lock, Slice slice, int level) implements ShardRequest {
+    record Prepare(
+            AttemptId attempt,
+            LockId lock,
+            Slice slice,
+            int level,
+            @Nullable Descriptor retired) implements ShardRequest {
+
+        public Prepare(AttemptId attempt, LockId lock, Slice slice, int level) {
+            this(attempt, lock, slice, level, null);
+        }
 
         public Prepare(AttemptId attempt, LockId lock, Slice slice) {
             this(attempt, lock, slice, 0);
@@ -93,7 +103,7 @@ public sealed interface ShardRequest {
 
         /** Returns the message that a home of some level sends. The slice may have any format of that level. */
         public Prepare at(int homeLevel) {
-            return homeLevel < ClusterLevel.VERSION_0_5 ? this : new Prepare(attempt, lock, slice, homeLevel);
+            return homeLevel < ClusterLevel.VERSION_0_5 ? this : new Prepare(attempt, lock, slice, homeLevel, retired);
         }
     }
 

@@ -22,7 +22,8 @@ public final class WrongShard extends RuntimeException {
     public static StoreException failure(Descriptor descriptor) {
         return new StoreException(
                 StoreException.Kind.BLOCKED,
-                "shard " + descriptor.id() + " has been split, and the key has moved; nothing was written. Try again",
+                "shard " + descriptor.id() + " has been " + (descriptor.isRetired() ? "merged" : "split")
+                        + ", and the key has moved; nothing was written. Try again",
                 new WrongShard(descriptor));
     }
 

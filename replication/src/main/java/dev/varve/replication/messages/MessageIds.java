@@ -110,11 +110,14 @@ public final class MessageIds {
     /** Asks the leader of a shard for the scan of {@link #SHARD_CALL}, after a check of the sender's users. */
     public static final int SHARD_SCAN = 111;
 
+    /** Asks a replica of a merge's source for a page. */
+    public static final int MERGE_PAGE = 112;
+
     /**
      * The highest number that a node answers, which it reports in its status. Nodes of 0.4.0 report {@link #PROGRESS},
      * but also answer the messages of shards up to {@link #SHARD_COMPARE}.
      */
-    public static final int NEWEST = SHARD_SCAN;
+    public static final int NEWEST = MERGE_PAGE;
 
     /** The highest number that nodes answer that do not report one. */
     public static final int NEWEST_UNREPORTED = RELEASE;

@@ -100,6 +100,9 @@ public final class ShardCodec {
                 if (prepare.level() != 0) {
                     out.i32(prepare.level());
                 }
+                if (prepare.retired() != null) {
+                    flag(out, true).longBytes(prepare.retired().encode());
+                }
             }
             case ShardRequest.Piece piece ->
                 lock(attempt(out.u8(PIECE), piece.attempt()), piece.lock())
@@ -142,7 +145,13 @@ public final class ShardCodec {
             case RENEW -> new ShardRequest.Renew(attempt(in), in.i32());
             case CONFIRM -> new ShardRequest.Confirm(attempt(in), lock(in));
             case UNLOCK -> new ShardRequest.Unlock(attempt(in), flag(in) ? lock(in) : null);
-            case PREPARE -> new ShardRequest.Prepare(attempt(in), lock(in), slice(flag(in), in), in.i32Or(0));
+            case PREPARE ->
+                new ShardRequest.Prepare(
+                        attempt(in),
+                        lock(in),
+                        slice(flag(in), in),
+                        in.i32Or(0),
+                        in.u8Or(0) == 0 ? null : CommandCodec.descriptor(in));
             case PIECE -> new ShardRequest.Piece(attempt(in), lock(in), in.i64(), slice(false, in));
             case FINISH -> new ShardRequest.Finish(attempt(in), CommandCodec.revision(in));
             case ASK -> new ShardRequest.Ask(attempt(in));

@@ -5,6 +5,7 @@ import dev.varve.commands.Command;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
+import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.group.LeaderSequencer;
 import dev.varve.replication.group.QuickCallback;
@@ -51,6 +52,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
     private final ShardTime time;
     private final LevelRequests levels;
     private final VoterChange voters;
+    private final MergePages pages;
     private final int parent;
     private final AtomicBoolean looking = new AtomicBoolean();
 
@@ -98,6 +100,8 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
                 transport, this::level, ClusterLevel.HIGHEST, this::leader, this::copyLevel, this::copyLevel);
         raft().takeLevelFrom(() -> root.replica().level());
         this.voters = new VoterChange(raft(), transport, peers().statuses(), store.nodeId());
+        this.pages = new MergePages(this, host.peers(), catchUpRate());
+        transport.handle(MergePages.PAGE.number(), MergePages.PAGE.handledBy(pages::answer));
         this.parent = parentOf(store.state());
         this.usersWriter = users.answer(transport, requests(), () -> leadingTerm() != 0, this::lacksChild);
         requests().holdBackBy(new CommandLevel((level, _, callback) -> copyForCommand(level, callback), this::level));
@@ -168,6 +172,10 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
 
     @Override
     void startRole() {
+        ShardLeader leader = requests().shardLeader();
+        if (leader != null) {
+            leader.mergeThrough(pages);
+        }
         transport().repeat(this::isClosed, LOOK_MILLIS, () -> node().blocking().execute(this::look));
     }
 

@@ -89,6 +89,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     private final RevisionWaits revisions;
     private final AppliedQuestions applied;
     private final ReplicaNode raft;
+    private final ByteRate catchUpRate;
     private final StateSender sender;
     private final StateFetcher fetcher;
     private final GroupPeers peers;
@@ -153,7 +154,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 store,
                 events);
         raft.truncation().keepWhile(() -> host.keepsLogOf(shard));
-        ByteRate catchUpRate = node.resources()
+        this.catchUpRate = node.resources()
                 .shared(ByteRate.class, () -> new ByteRate(environment.ticker(), options.catchUpBytesPerSecond()));
         this.sender =
                 new StateSender(raft, transport, coldReads, environment.ticker(), environment.random(), catchUpRate);
@@ -448,6 +449,10 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
 
     ReplicaNode raft() {
         return raft;
+    }
+
+    ByteRate catchUpRate() {
+        return catchUpRate;
     }
 
     StateFetcher fetcher() {

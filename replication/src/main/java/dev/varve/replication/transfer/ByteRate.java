@@ -65,6 +65,11 @@ public final class ByteRate implements RaftProposer.Watch {
         rate.ended(nanos);
     }
 
+    /** Reserves time for a page of a merge, which is never urgent. Returns how many nanoseconds it has to wait. */
+    public long reserve(int bytes) {
+        return reserve(bytes, URGENT_BYTES);
+    }
+
     /**
      * Reserves time for a piece, and returns how many nanoseconds the piece has to wait.
      *

@@ -128,6 +128,18 @@ class ShardCodecTest {
     }
 
     @Test
+    void aPrepareOfAMergeHasTheRetiredDescriptor() {
+        Descriptor source = new Descriptor(5, 1, KeyRange.atLeast(new byte[] {'m'}), 4, List.of());
+        Descriptor target = new Descriptor(4, 2, new KeyRange(null, new byte[] {'m'}), 0, List.of());
+        Descriptor retired = source.retiredAsSource(target.mergeWith(source, 9));
+        ShardRequest.Prepare freeze = new ShardRequest.Prepare(ATTEMPT, LOCK, Slice.EMPTY, 9, retired);
+
+        assertThat(ShardCodec.decodeRequest(ShardCodec.encode(freeze.at(9))))
+                .usingRecursiveComparison()
+                .isEqualTo(freeze);
+    }
+
+    @Test
     void aPrepareNamesOnlyALevelThatNoReleasedVersionHas() {
         byte[] atEight = ShardCodec.encode(new ShardRequest.Prepare(ATTEMPT, LOCK, Slice.EMPTY).at(8));
         byte[] atNine = ShardCodec.encode(new ShardRequest.Prepare(ATTEMPT, LOCK, Slice.EMPTY).at(9));

@@ -1,0 +1,116 @@
+package dev.varve.commands;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Intake.Position;
+import dev.varve.commands.shards.MergePlan;
+import dev.varve.commands.shards.PageReply;
+import dev.varve.commands.shards.PageRequest;
+import dev.varve.commands.shards.ShardView;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.Store;
+import dev.varve.storage.engine.AppliedWrites;
+import dev.varve.storage.engine.LogCompactedException;
+import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.index.IndexEntry;
+import dev.varve.storage.versions.RangeItem;
+import dev.varve.storage.versions.RangeReader;
+import java.io.IOException;
+import java.util.function.LongSupplier;
+
+/**
+ * Reads the pages of a merge from one replica of the source. A page first has the log after the target's position. If
+ * that reaches the replica's revision, entries after the cursor follow, as of that revision. Nothing is kept between
+ * two pages, so any replica can answer the next request. Thread-safe.
+ */
+public final class SourcePages {
+
+    private final StateMachine state;
+    private final NoteReader notes;
+    private final int batchBytesMax;
+    private final ShardView view;
+    private final LongSupplier usersRevision;
+
+    /** @param usersRevision returns the revision in the replica's row of users */
+    public SourcePages(Store store, ShardView view, LongSupplier usersRevision) {
+        this.state = store.state();
+        this.notes = new NoteReader(store);
+        this.batchBytesMax = store.options().maxBatchBytes();
+        this.view = view;
+        this.usersRevision = usersRevision;
+    }
+
+    /**
+     * Answers a request. May wait for the disk.
+     *
+     * @param epoch the epoch of the replica
+     */
+    public PageReply read(PageRequest request, int epoch) throws IOException {
+        MergePlan plan = request.plan();
+        long revision = state.openSnapshot();
+        try {
+            Descriptor own = view.descriptor(); // It includes each split in the snapshot.
+            if (epoch > plan.sourceEpoch() || own.version() > plan.source().version()) {
+                return new PageReply.Changed();
+            } else if (epoch < plan.sourceEpoch()
+                    || own.version() < plan.source().version()
+                    || revision < request.neededRevision()) {
+                return new PageReply.Unavailable("a replica of shard " + own.id() + " lags");
+            }
+            return read(request.position(), own.range(), revision);
+        } catch (LogCompactedException e) {
+            return new PageReply.Compacted();
+        } finally {
+            state.releaseSnapshot(revision);
+        }
+    }
+
+    private PageReply read(Position from, KeyRange range, long revision) throws IOException {
+        PageBuilder page = new PageBuilder(range, batchBytesMax);
+        Position next = from.revision() == 0 ? new Position(revision, 0, from.cursor()) : readLog(page, from, revision);
+        boolean hasLog = next.revision() == revision;
+        if (hasLog && !page.isFull()) {
+            next = new Position(revision, 0, scan(page, from.cursor(), revision));
+        }
+        PageReply.Needs needs = new PageReply.Needs(
+                state.clusterLevel(),
+                ExpiryTime.of(notes.lookup(ExpiryTime.KEY, revision, false).entry()),
+                usersRevision.getAsLong());
+        return new PageReply.Page(page.finish(), next, hasLog && next.isScanned(), page.scannedBytes(), needs);
+    }
+
+    private Position readLog(PageBuilder page, Position from, long revision) throws IOException {
+        Position reached = from;
+        try (AppliedWrites.Reader log = state.writes().reader(from.revision())) {
+            if (from.part() != 0) {
+                var _ = log.nextRecord(_ -> {});
+                log.skipTo(from.part());
+            }
+            while (reached.revision() < revision
+                    && !page.isFull()
+                    && log.nextRecord(frame -> page.read(frame, log.revision() + 1))
+                    && page.addRecord()) {
+                reached = new Position(log.revision(), log.nextPart(), from.cursor());
+            }
+        }
+        return reached;
+    }
+
+    /** Returns the next cursor. */
+    private byte[] scan(PageBuilder page, byte[] cursor, long revision) throws IOException {
+        for (KeyRange section : page.unscanned(cursor, state.log().clock().steadyMicros())) {
+            try (RangeReader items = state.range(section.start(), section.end(), true, revision)) {
+                for (RangeItem item = items.next(); item != null; item = items.next()) {
+                    IndexEntry entry = item.entry();
+                    PageBuilder.Change put = new PageBuilder.Change(
+                            item.value(), entry.deadlineMicros(), entry.marks(), entry.reportedRevision());
+                    if (!page.addEntry(item.indexKey(), put)) {
+                        return item.indexKey();
+                    } else if (page.isFull()) {
+                        return KeyRange.successor(item.indexKey());
+                    }
+                }
+            }
+        }
+        return Position.end();
+    }
+}

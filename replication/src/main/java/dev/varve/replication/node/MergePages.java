@@ -1,0 +1,153 @@
+package dev.varve.replication.node;
+
+import dev.varve.commands.SourcePages;
+import dev.varve.commands.shards.MergeHost;
+import dev.varve.commands.shards.PageReply;
+import dev.varve.commands.shards.PageRequest;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Rpc;
+import dev.varve.replication.rpc.Tasks;
+import dev.varve.replication.transfer.ByteRate;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.io.IoErrors;
+import java.io.IOException;
+import java.util.Collection;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Carries the pages of merges: a replica answers as a source, and its leader fetches as a target. Thread-safe. */
+final class MergePages implements MergeHost {
+
+    /** A changed source answers {@code INVALID_ARGUMENT}. After any other failure the next replica is asked. */
+    static final Rpc<PageRequest, PageReply.Page> PAGE = Rpc.of(
+                    MessageIds.MERGE_PAGE,
+                    Codec.of(PageRequest::encode, PageRequest::decode),
+                    Codec.of(PageReply.Page::encode, PageReply.Page::decode).orFailure())
+            .repeatable()
+            .retryingIf(failure -> !is(Kind.INVALID_ARGUMENT, failure));
+
+    /** A replica waits so long for a revision. A follower learns of the prepared row just after the target. */
+    private static final long REVISION_MILLIS = 200;
+
+    /** The time for one replica, and while the source is frozen. */
+    private static final long PAGE_MILLIS = 10_000;
+
+    private static final long DRAIN_MILLIS = 400;
+    private static final long ROUND_MILLIS = 3 * PAGE_MILLIS;
+    private static final long LEVEL_MILLIS = 3000;
+
+    private final HostedReplica replica;
+    private final Peers peers;
+    private final ByteRate rate;
+    private final SourcePages pages;
+
+    MergePages(HostedReplica replica, Peers peers, ByteRate rate) {
+        this.replica = replica;
+        this.peers = peers;
+        this.rate = rate;
+        this.pages = new SourcePages(replica.store(), replica.shardView(), replica::usersRevision);
+    }
+
+    private static boolean is(Kind kind, RuntimeException failure) {
+        return failure instanceof StoreException known && known.kind() == kind;
+    }
+
+    // ---- As a source ----
+
+    CompletableFuture<PageReply.Page> answer(PageRequest request) {
+        if (!replica.isServing()) {
+            throw new StoreException(Kind.NO_LEADER, "a replica of shard " + replica.shard() + " does not serve");
+        }
+        CompletableFuture<Boolean> waited = new CompletableFuture<>();
+        replica.awaitRevision(
+                request.neededRevision(), peers.in(REVISION_MILLIS).nanos(), _ -> waited.complete(true));
+        return waited.thenCompose(_ -> peers.tasks().startOnDisk(() -> read(request)));
+    }
+
+    private PageReply.Page read(PageRequest request) {
+        String shard = "shard " + replica.shard();
+        try {
+            return switch (pages.read(request, replica.raft().epoch())) {
+                case PageReply.Page page -> page;
+                case PageReply.Changed _ -> throw new StoreException(Kind.INVALID_ARGUMENT, shard + " has changed");
+                case PageReply.Compacted _ -> throw new StoreException(Kind.COMPACTED, shard + " lacks the log");
+                case PageReply.Unavailable lags -> throw new StoreException(Kind.NO_LEADER, lags.reason());
+            };
+        } catch (IOException e) {
+            throw new StoreException(Kind.IO, "cannot read a page of " + shard + ": " + IoErrors.describe(e), e);
+        } catch (IllegalStateException e) {
+            throw new StoreException(Kind.CLOSED, "a replica of " + shard + " has been closed", e);
+        }
+    }
+
+    // ---- As a target ----
+
+    @Override
+    public void fetch(PageRequest request, Consumer<PageReply> reply) {
+        var _ = peers.tasks().start(() -> ask(request)).whenComplete((answer, failure) -> {
+            // The callback takes the sequencer's lock, and may then read files.
+            replica.transport().scheduleOnWorker(() -> reply.accept(failure == null ? answer : replyFor(failure)), 0);
+        });
+    }
+
+    private PageReply ask(PageRequest request) {
+        int source = request.plan().source().id();
+        Peers.Answers<PageReply.Page> round = peers.inTurn(
+                source, PAGE, request, peers.in(ROUND_MILLIS), request.least() == 0 ? PAGE_MILLIS : DRAIN_MILLIS);
+        Collection<RuntimeException> failures = round.failures().values();
+        if (!round.values().isEmpty()) {
+            return round.values().firstEntry().getValue();
+        } else if (failures.stream().anyMatch(failure -> is(Kind.COMPACTED, failure))) {
+            return new PageReply.Compacted();
+        }
+        return failures.stream()
+                .findFirst()
+                .map(MergePages::replyFor)
+                .orElse(new PageReply.Unavailable("no replica of shard " + source + " is known"));
+    }
+
+    private static PageReply replyFor(Throwable thrown) {
+        StoreException failure = Tasks.reason(thrown);
+        return failure.kind() == Kind.INVALID_ARGUMENT
+                ? new PageReply.Changed()
+                : new PageReply.Unavailable(String.valueOf(failure.getMessage()));
+    }
+
+    @Override
+    public void reach(int level, long usersRevision, Consumer<@Nullable StoreException> callback) {
+        if (replica.level() >= level) {
+            reachUsers(usersRevision, callback);
+            return;
+        }
+        replica.requireLevel(level, peers.in(LEVEL_MILLIS).nanos(), failure -> {
+            if (failure == null) {
+                reachUsers(usersRevision, callback);
+            } else {
+                callback.accept(failure);
+            }
+        });
+    }
+
+    private void reachUsers(long revision, Consumer<@Nullable StoreException> callback) {
+        if (revision == 0 || replica.usersRevision() >= revision) {
+            callback.accept(null);
+        } else {
+            replica.usersWriter().write(revision, 0, isWritten -> callback.accept(isWritten ? null : lacksUsers()));
+        }
+    }
+
+    private StoreException lacksUsers() {
+        return new StoreException(
+                Kind.OVERLOADED, "shard " + replica.shard() + " waits for a change of users that its source has");
+    }
+
+    @Override
+    public long pauseMillis(int pageBytes) {
+        return TimeUnit.NANOSECONDS.toMillis(rate.reserve(pageBytes));
+    }
+}
