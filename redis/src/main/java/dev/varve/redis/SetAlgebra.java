@@ -35,11 +35,18 @@ final class SetAlgebra {
     enum Aggregate {
         SUM,
         MIN,
-        MAX;
+        MAX,
+        /** The sum of the weights of the sources that have the member. */
+        COUNT;
+
+        /** Returns what a source adds for a member with this score. */
+        double weighted(double score, Source source) {
+            return this == COUNT ? source.weight() : score * source.weight();
+        }
 
         double apply(double present, double score) {
             return switch (this) {
-                case SUM -> zeroIfNan(present + score);
+                case SUM, COUNT -> zeroIfNan(present + score);
                 case MIN -> score < present ? score : present;
                 case MAX -> score > present ? score : present;
             };
@@ -136,7 +143,7 @@ final class SetAlgebra {
         switch (kind) {
             case UNION ->
                 bySize().forEach(source -> source.visit(member -> target.merge(
-                        new Scored(member.name(), zeroIfNan(source.weight() * member.score())), aggregate)));
+                        new Scored(member.name(), zeroIfNan(aggregate.weighted(member.score(), source))), aggregate)));
             case INTERSECTION ->
                 intersect(member -> {
                     target.add(member);
@@ -169,7 +176,7 @@ final class SetAlgebra {
         for (Source source : bySize()) {
             source.forEach(member -> {
                 int before = scores.size();
-                scores.merge(key(member), zeroIfNan(source.weight() * member.score()), aggregate::apply);
+                scores.merge(key(member), zeroIfNan(aggregate.weighted(member.score(), source)), aggregate::apply);
                 if (scores.size() > before) {
                     Costs.keep(view, member.name());
                 }
@@ -186,13 +193,13 @@ final class SetAlgebra {
         List<Source> ordered = bySize();
         Source smallest = ordered.removeFirst();
         smallest.forEach(member -> {
-            double total = zeroIfNan(smallest.weight() * member.score());
+            double total = zeroIfNan(aggregate.weighted(member.score(), smallest));
             for (Source other : ordered) {
                 Double score = score(other, member);
                 if (score == null) {
                     return true;
                 }
-                total = aggregate.apply(total, score * other.weight());
+                total = aggregate.apply(total, aggregate.weighted(score, other));
             }
             return result.test(new Scored(member.name(), total));
         });

@@ -88,6 +88,20 @@ class LaterCommandsTest {
     }
 
     @Test
+    void aCountAddsTheWeightsOfTheSetsThatHaveAMember() throws IOException {
+        try (VarveServer server = start(ClusterLevel.HIGHEST);
+                RedisSocket redis = connect(server)) {
+            expect(redis, """
+                    ZADD x 7 a inf b => :2
+                    SADD y b c => :2
+                    ZUNION 2 x y AGGREGATE COUNT WITHSCORES => *6 a 1 c 1 b 2
+                    ZINTERSTORE z 2 x y WEIGHTS 2 3 AGGREGATE COUNT => :1
+                    ZSCORE z b => 5
+                    """);
+        }
+    }
+
+    @Test
     void releasedEntriesHaveNoConsumerAlsoAfterADump() throws IOException {
         try (VarveServer server = start(ClusterLevel.HIGHEST);
                 RedisSocket redis = connect(server)) {
@@ -148,6 +162,7 @@ class LaterCommandsTest {
                     SET a 1 IFEQ 1 => +OK
                     DIGEST a => 65cd25028f98f158
                     BITOP XOR b a a => :1
+                    ZUNIONSTORE z 2 AGGREGATE COUNT => :0
                     XADD t MAXLEN ~ 5 NOMKSTREAM 1 ACKED DELREF => $-1
                     """);
             for (String command : List.of(
@@ -156,7 +171,7 @@ class LaterCommandsTest {
                     "MSETEX 1 a 2",
                     "INCREX a",
                     "SET a 2 IFNE 2",
-                    "BITOP ONE a b",
+                    "BITOP ONE a b", "ZUNIONSTORE z 1 y WEIGHTS 2 AGGREGATE COUNT", "ZINTERSTORE z 1 y aggregate count",
                     "XADD s NOMKSTREAM MAXLEN = 0 KEEPREF 9 a 1",
                     "XTRIM s MINID ~ 9 LIMIT 5 DELREF",
                     "XDELEX s IDS 1 1",

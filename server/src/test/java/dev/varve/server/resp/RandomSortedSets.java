@@ -1,13 +1,14 @@
 package dev.varve.server.resp;
 
 import dev.varve.server.resp.RedisSocket.Reply;
+import java.util.Collections;
 import java.util.List;
 
 /**
  * Commands on sorted sets. {@code s} is a score, {@code b} the end of a range of scores, {@code l} that of a range of
  * names, {@code o} an option of {@code ZADD}, and {@code e} an end. All members of the key {@code names} have score 0.
  */
-final class RandomSortedSets extends RandomCollections {
+class RandomSortedSets extends RandomCollections {
 
     RandomSortedSets(Round round) {
         super(round);
@@ -42,9 +43,14 @@ final class RandomSortedSets extends RandomCollections {
             case "l" -> random.nextInt(4) > 0 ? pick("(", "[") + argument("m") : pick("-", "+");
             case "o" -> pick("NX", "XX", "GT", "LT", "CH", "INCR");
             case "e" -> pick("MIN", "MAX");
-            case "g" -> pick("SUM", "MIN", "MAX");
+            case "g" -> pick(aggregates());
             default -> super.argument(word);
         };
+    }
+
+    /** Returns those that the other server has. */
+    List<String> aggregates() {
+        return List.of("SUM", "MIN", "MAX");
     }
 
     @Override
@@ -57,6 +63,8 @@ final class RandomSortedSets extends RandomCollections {
     boolean isComparable(List<String> words) {
         if (words.getFirst().equals("ZADD") && words.contains("names")) {
             return words.stream().filter("0"::equals).count() >= members() / 2;
+        } else if (!aggregates().contains("COUNT") && Collections.indexOfSubList(words, List.of("AGGREGATE", "COUNT")) >= 0) {
+            return false;
         }
         boolean byName = words.stream().anyMatch(word -> word.endsWith("LEX") || word.equals("ZLEXCOUNT"));
         boolean withScore = words.getFirst().matches("Z(REV)?RANK") && words.size() > 3;
