@@ -236,8 +236,8 @@ class ServerCommandsTest {
     void anExportToADirectorySaysThatItsKeysWillStay() {
         store("a");
         assertThat(varve("put", "b", "2", "--ttl", "5h")).isEqualTo(ExitCode.OK);
-        assertThat(varve("export", directory.resolve("out") + "/")).isEqualTo(ExitCode.OK);
-        assertThat(shell.err()).contains("\n1 of these keys expire");
+        assertThat(varve("export", directory.resolve("out") + "/")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("\n1 of these keys expire", "--leave-out deadlines");
     }
 
     @Test

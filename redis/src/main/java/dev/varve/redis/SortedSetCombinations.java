@@ -42,7 +42,9 @@ final class SortedSetCombinations {
 
     private static LaterOptions store(Kind kind) {
         return new LaterOptions(
-                (call, out) -> combine(call, out, kind, Use.STORE), ClusterLevel.VERSION_0_5, SortedSetCombinations::counts);
+                (call, out) -> combine(call, out, kind, Use.STORE),
+                ClusterLevel.VERSION_0_5,
+                SortedSetCombinations::counts);
     }
 
     /** Returns whether {@code AGGREGATE COUNT} follows the keys of a command that stores. */

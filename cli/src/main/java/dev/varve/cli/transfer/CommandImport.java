@@ -77,6 +77,7 @@ final class CommandImport {
     }
 
     private int replay(Move move, AofFiles log) throws IOException {
+        source.remarksOfLog().forEach(console::say);
         try (Interruption _ = new Interruption(() -> sayWhereItStands(move))) {
             new AofImport(move, log).run();
             return ExitCode.OK;

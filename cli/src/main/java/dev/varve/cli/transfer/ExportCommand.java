@@ -24,6 +24,7 @@ import dev.varve.transfer.files.DirectorySink;
 import dev.varve.transfer.files.ZipSink;
 import dev.varve.transfer.follow.Move;
 import dev.varve.transfer.follow.UnfinishedMoves;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.json.NdjsonSink;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisSink;
@@ -31,6 +32,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -51,7 +53,8 @@ import picocli.CommandLine.Parameters;
                     + " reported, and the exit code is 1. NDJSON and CSV take every key.",
             "Of the files, only NDJSON keeps hashes, sets, lists, sorted sets and streams. The other formats skip and"
                     + " report them, and the exit code is 1.",
-            "NDJSON and CSV also keep the time until a key expires (\"ttl\"). A directory or zip file does not."
+            "NDJSON and CSV also keep the time until a key expires (\"ttl\"). A directory or zip file does not,"
+                    + " so such keys need --leave-out deadlines."
         })
 public final class ExportCommand implements Callable<Integer> {
 
@@ -71,6 +74,9 @@ public final class ExportCommand implements Callable<Integer> {
 
     @Mixin
     private RedisExport redis = new RedisExport();
+
+    @Mixin
+    private LossOptions leaveOut = new LossOptions();
 
     @Parameters(
             index = "0",
@@ -149,7 +155,9 @@ public final class ExportCommand implements Callable<Integer> {
             }
         }
         report(exporter, started);
-        return exporter.refused() == 0 && !hasLateDeadlines ? ExitCode.OK : ExitCode.FAILED;
+        return leaveOut.report(console, losses(exporter)) && exporter.refused() == 0 && !hasLateDeadlines
+                ? ExitCode.OK
+                : ExitCode.FAILED;
     }
 
     private int toRedis(byte[] strip) throws IOException {
@@ -172,7 +180,7 @@ public final class ExportCommand implements Callable<Integer> {
                 exporter = copy(client, sink, progress.bytesBehind(), strip, moves);
             }
             report(exporter, started);
-            return redis.report(console, sink) && !hasLateDeadlines ? ExitCode.OK : ExitCode.FAILED;
+            return redis.report(console, sink, leaveOut) && !hasLateDeadlines ? ExitCode.OK : ExitCode.FAILED;
         }
     }
 
@@ -302,10 +310,12 @@ public final class ExportCommand implements Callable<Integer> {
                                 ? ""
                                 : ", from " + exporter.snapshots()
                                         + " snapshots of the store, because the server was away"));
-        if (exporter.withoutTtl() > 0) {
-            console.say(exporter.withoutTtl()
-                    + " of these keys expire. Only NDJSON and CSV keep the expiry, so these keys will not"
-                    + " expire after an import.");
-        }
+    }
+
+    private static List<Loss> losses(Exporter exporter) {
+        String message = exporter.withoutTtl()
+                + " of these keys expire. Only NDJSON and CSV keep the expiry, so these keys will not"
+                + " expire after an import.";
+        return exporter.withoutTtl() == 0 ? List.of() : List.of(new Loss(Loss.Kind.DEADLINES, message));
     }
 }

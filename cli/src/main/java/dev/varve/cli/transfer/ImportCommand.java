@@ -17,8 +17,10 @@ import dev.varve.transfer.Outage;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.check.DataCheck;
 import dev.varve.transfer.dump.DumpFile;
+import dev.varve.transfer.follow.ExactDeadlines;
 import dev.varve.transfer.follow.Move;
 import dev.varve.transfer.follow.UnfinishedMoves;
+import dev.varve.transfer.importer.Deadlines;
 import dev.varve.transfer.importer.Evictions;
 import dev.varve.transfer.importer.Importer;
 import dev.varve.transfer.importer.Journal;
@@ -113,6 +115,9 @@ public final class ImportCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         Usage.unlessWithin("--parallel", parallel, 1, PARALLEL_MAX, Object::toString);
+        if (!follow.isGiven() && !leaveOut.report(console, source.skippedFiles(console))) {
+            return ExitCode.FAILED; // Before a mirror deletes the keys of these files.
+        }
         if (follow.isGiven() || source.kind(console) == DumpFile.Kind.AOF) {
             if (keepGoing || resume != null) {
                 throw new Usage("--follow and AOF files cannot be combined with --keep-going or --resume. They skip no"
@@ -144,7 +149,7 @@ public final class ImportCommand implements Callable<Integer> {
         boolean leavesOutDatabases = leaveOut.allowed().contains(Loss.Kind.DATABASES);
         List<Finding> findings = new ArrayList<>(source.checkServer(console, connection, leavesOutDatabases));
         try (Progress progress = progress(console, "check", items)) {
-            findings.addAll(DataCheck.run(items, progress));
+            findings.addAll(DataCheck.run(items, source.mappingOfServer(console), progress));
         }
         return ReportText.print(console, new FindingsReport(findings, List.of(), List.of()), move.format());
     }
@@ -153,7 +158,7 @@ public final class ImportCommand implements Callable<Integer> {
         try (VarveClient client = connection.connect(connection.url(), Outage.clientOptions(wait))) {
             MoveContext context = scope == null ? null : MoveContext.of(console, connection, move, scope, client, wait);
             if (context != null && move.verifies()) {
-                return new Verification(context).run(items);
+                return new Verification(context, leaveOut.allowed()).run(items);
             } else if (context != null) {
                 requireNoMove(context);
             }
@@ -197,8 +202,11 @@ public final class ImportCommand implements Callable<Integer> {
                 Interruption _ = new Interruption(() -> progress.say(whereItStands(journal)))) {
             Outage outage = new Outage(wait, console.ticker(), progress::say);
             Evictions evictions = new Evictions(client, outage);
-            result = new Importer(client, journal, outage, progress, parallel, keepGoing)
+            // The server may have no such port, so nothing waits for it.
+            Deadlines deadlines = new ExactDeadlines(move.resp().finder(connection)::connect, outage);
+            result = new Importer(client, deadlines, journal, outage, progress, parallel, keepGoing)
                     .run(end == null ? items : end.source(), evictions::note);
+            losses.addAll(result.losses());
             losses.addAll(evictions.losses());
         } catch (IOException | RuntimeException e) {
             journal.close();
@@ -219,7 +227,12 @@ public final class ImportCommand implements Callable<Integer> {
         losses.addAll(items.losses());
         boolean isDone = end == null || end.finish(result, losses::add);
         isDone &= leaveOut.report(console, losses);
-        return isDone && result.refused() == 0 && items.isWhole() ? ExitCode.OK : ExitCode.FAILED;
+        if (!isDone || result.refused() > 0 || !items.isWhole()) {
+            return ExitCode.FAILED;
+        } else if (end != null && move.mirrors()) {
+            end.markFinished();
+        }
+        return ExitCode.OK;
     }
 
     /** What is done, and how to go on. */

@@ -7,9 +7,11 @@ import dev.varve.cli.Printable;
 import dev.varve.cli.Progress;
 import dev.varve.client.Keys;
 import dev.varve.client.VarveException;
+import dev.varve.transfer.InvalidOptionException;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.compare.Surplus;
+import dev.varve.transfer.follow.Move;
 import dev.varve.transfer.importer.Importer;
 import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
@@ -149,6 +151,17 @@ final class ImportEnd implements AutoCloseable {
         }
         console.say("Deleted " + Wording.count(count, "key") + ".");
         return true;
+    }
+
+    /** Lets the target refuse the same command after the switch. The import has succeeded, so a failure only warns. */
+    void markFinished() {
+        try {
+            Move.markFinished(move.client(), move.outage(), move.scope().mapping());
+        } catch (InvalidOptionException | VarveException e) {
+            console.say(
+                    Printable.line("Varve cannot remember this move, so the same command would replace the live data"
+                            + " after the switch. " + ErrorMessage.of(e)));
+        }
     }
 
     private void print(Importer.Result result) throws IOException {

@@ -10,15 +10,15 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/** What an import may leave out, and still succeed. */
+/** What an import or export may leave out, and still succeed. */
 final class LossOptions {
 
     @Option(
             names = "--leave-out",
             paramLabel = "WHAT",
             split = ",",
-            description = "Exit with 0 although these are missing in the target: ${COMPLETION-CANDIDATES}. Import"
-                    + " names them in any case.")
+            description = "Exit with 0 although these are missing in the target: ${COMPLETION-CANDIDATES}. The"
+                    + " command names them in any case.")
     private Set<Loss.Kind> kinds = EnumSet.noneOf(Loss.Kind.class);
 
     @Spec(Spec.Target.MIXEE)

@@ -3,13 +3,13 @@ package dev.varve.cli.transfer;
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.Failure;
-import dev.varve.cli.Printable;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.transfer.Meter;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisFunctions;
@@ -17,6 +17,8 @@ import dev.varve.transfer.redis.RedisKey;
 import dev.varve.transfer.redis.RedisSink;
 import dev.varve.transfer.redis.RedisTarget;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
@@ -66,15 +68,17 @@ final class RedisExport {
         }
     }
 
-    /** Servers and users that cannot show functions can export keys, so only {@code --resp} makes them a must. */
+    /** A server or user that cannot show functions can still export keys. A wrong {@code --resp} fails at once. */
     private Map<String, byte[]> libraries(ConnectionOptions connection) throws IOException {
         try (RedisConnection varve = resp.finder(connection).connect()) {
             return RedisFunctions.list(varve);
         } catch (TransferException e) {
             if (resp.isGiven()) {
-                throw new Failure(e.getMessage() + " Leave out --resp to export only the keys.", e);
+                throw new Failure(
+                        e.getMessage() + " Leave out --resp, and add --leave-out functions, to export only the keys.",
+                        e);
             }
-            whyNoLibraries = e.getMessage();
+            whyNoLibraries = String.valueOf(e.getMessage()).replaceFirst("\\.?$", ".");
             return Map.of();
         }
     }
@@ -87,14 +91,15 @@ final class RedisExport {
         return database == 0 && (prefix.length == 0 || prefix[0] == '@') ? null : database;
     }
 
-    /** Says what became of the functions, and what Redis lacks. Returns whether it lacks nothing. */
-    boolean report(Console console, RedisSink sink) {
+    /** Says what became of the functions, and what Redis lacks. Returns whether the options allow that. */
+    boolean report(Console console, RedisSink sink, LossOptions leaveOut) {
+        List<Loss> losses = new ArrayList<>(sink.losses());
         if (whyNoLibraries != null) {
-            console.say(Printable.line("Functions were not exported. " + whyNoLibraries));
+            losses.add(new Loss(Loss.Kind.FUNCTIONS, "Functions were not exported. " + whyNoLibraries));
         } else if (sink.libraries() > 0) {
             console.say("Loaded " + Wording.count(sink.libraries(), "library", "libraries") + " of functions.");
         }
         sink.omissions().findings().forEach(console::say);
-        return sink.omissions().isEmpty();
+        return leaveOut.report(console, losses) && sink.omissions().isEmpty();
     }
 }

@@ -18,6 +18,7 @@ import dev.varve.transfer.dump.RedisFiles;
 import dev.varve.transfer.files.DirectorySource;
 import dev.varve.transfer.files.ZipSource;
 import dev.varve.transfer.follow.Scope;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.json.JsonSource;
 import dev.varve.transfer.redis.KeyMapping;
@@ -198,6 +199,11 @@ final class SourceOptions {
         return kind;
     }
 
+    /** Returns the files of Redis that {@code --format} leaves out, although they may have other keys. */
+    List<Loss> skippedFiles(Console console) throws IOException {
+        return kind(console) == DumpFile.Kind.OTHER || files == null ? List.of() : files.losses();
+    }
+
     private DumpFile.Kind kindOfFiles(Console console) throws IOException {
         names().forEach(SourceOptions::requireFile);
         List<Path> paths = names().stream().map(Path::of).toList();
@@ -295,6 +301,11 @@ final class SourceOptions {
         return Objects.requireNonNull(files).log();
     }
 
+    /** Says which files belong to the {@link #log}. */
+    List<String> remarksOfLog() {
+        return Objects.requireNonNull(files).remarks();
+    }
+
     private void requireNoFormat() {
         if (format != null || csv.isGiven()) {
             throw new Usage("--format, --columns, --header and --delimiter are for files, not for Redis.");
@@ -308,6 +319,12 @@ final class SourceOptions {
             return new RedisScope(prefixBytes(), redis.match(), redis.allDatabases(address(console)));
         }
         return kind(console) == DumpFile.Kind.RDB ? new RedisScope(prefixBytes(), redis.match(), true) : null;
+    }
+
+    /** Returns null unless the source is a running Redis. */
+    @Nullable
+    KeyMapping mappingOfServer(Console console) {
+        return isRedis() ? new KeyMapping(prefixBytes(), redis.allDatabases(address(console))) : null;
     }
 
     /** Returns what {@code --check} finds in the settings and figures of the source, if that is a running Redis. */

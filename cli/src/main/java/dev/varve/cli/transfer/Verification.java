@@ -12,6 +12,7 @@ import dev.varve.transfer.Wording;
 import dev.varve.transfer.compare.Comparison;
 import dev.varve.transfer.compare.Difference;
 import dev.varve.transfer.importer.Item;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisFunctions;
@@ -41,6 +42,7 @@ final class Verification {
 
     private final MoveContext move;
     private final Console console;
+    private final Set<Loss.Kind> leftOut;
     private final Map<Difference.Kind, Long> counts = new EnumMap<>(Difference.Kind.class);
     private final List<Difference> first = new ArrayList<>();
 
@@ -52,7 +54,8 @@ final class Verification {
     /** Whether the keys differ only in the times of their deadlines. Writers are then an unlikely cause. */
     private boolean isOnlyShifted;
 
-    Verification(MoveContext move) {
+    Verification(MoveContext move, Set<Loss.Kind> leftOut) {
+        this.leftOut = leftOut;
         this.move = move;
         this.console = move.console();
     }
@@ -132,7 +135,13 @@ final class Verification {
             }
         } catch (TransferException e) {
             if (mayHaveSome) {
-                (isDemanded ? problems : notes).add("The functions were not compared. " + e.getMessage());
+                String why = String.valueOf(e.getMessage()).replaceFirst("\\.?$", ".");
+                Loss loss = new Loss(Loss.Kind.FUNCTIONS, "The functions were not compared. " + why);
+                if (leftOut.contains(loss.kind())) {
+                    notes.add(loss.message());
+                } else {
+                    problems.add(loss.refusal());
+                }
             }
         }
     }

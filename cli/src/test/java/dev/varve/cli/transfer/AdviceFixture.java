@@ -190,7 +190,7 @@ abstract class AdviceFixture extends FollowFixture {
 
     /** Returns the replies of a Redis with the key {@code a}, whose {@code INFO} has these fields. */
     static Map<String, String> withInfo(String... fields) {
-        String info = String.join("\r\n", fields);
+        String info = "rdb_changes_since_last_save:0\r\n" + String.join("\r\n", fields);
         return Map.ofEntries(
                 entry("PING", "+PONG"),
                 entry("INFO", "$" + info.length() + "\r\n" + info),

@@ -95,14 +95,20 @@ class ExportAdviceTest extends AdviceFixture {
     }
 
     @Test
-    @Follows({"Export only keys that the user may read, with --prefix.", "Leave out --resp to export only the keys."})
+    @Follows({
+        "Export only keys that the user may read, with --prefix.",
+        "Leave out --resp, and add --leave-out functions, to export only the keys."
+    })
     void aUserExportsWhatItMayRead() throws Exception {
         send(varve(), "MSET app:a 1 other 2");
         loadLibrary(varve(), LIBRARY);
         becomeUserOf("app:");
         worksOnlyWith("export -", "--prefix app:");
         RedisAddress redis = startRedis();
-        corrected("export " + as("", redis) + " --prefix app: --resp " + resp(), "--resp " + resp(), "");
+        corrected(
+                "export " + as("", redis) + " --prefix app: --resp " + resp(),
+                "--resp " + resp(),
+                "--leave-out functions");
         assertThat(call(redis, "DBSIZE")).isEqualTo("1");
     }
 
@@ -117,5 +123,15 @@ class ExportAdviceTest extends AdviceFixture {
         fails(line);
         send(varve(), "XAUTOCLAIM s g ann 0 0 JUSTID");
         works(line);
+    }
+
+    @Test
+    void aDirectoryOrZipFileDropsDeadlinesOnlyOnRequest() throws Exception {
+        send(varve(), "SET lasting 1", "SET session 1 EX 9000");
+        for (String target : List.of("./files/", "./files.zip")) {
+            worksOnlyWith("export " + target + " --overwrite", "--leave-out deadlines");
+            assertThat(said()).contains("1 of these keys expire");
+            works("export " + target + " --overwrite --prefix lasting");
+        }
     }
 }

@@ -6,7 +6,9 @@ import dev.varve.cli.ExitCode;
 import dev.varve.transfer.redis.RedisAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -32,7 +34,7 @@ class FollowCheckTest extends AdviceFixture {
             assertThat(remedy.split(" ", -1)).containsOnly(words("ACL SETUSER app " + rights.replace('-', '+')));
             assertThat(call(redis, "INFO stats")).contains("sync_full:0\r");
             new Import(source).ends(ExitCode.FAILED);
-            works("import " + source + " --prefix plain/");
+            works("import " + source + " --prefix plain/ --leave-out writes");
             works("del --prefix plain/ --yes");
 
             tell(redis, remedy);
@@ -193,5 +195,58 @@ class FollowCheckTest extends AdviceFixture {
         new Import(far, words(prefix + " --replace-live-data")).following().finish();
         first.finish();
         assertThat(stored()).containsOnlyKeys("near", "@redis-db/15/far");
+    }
+
+    @Test
+    @Follows({", so --follow stops at", "Give these keys other names in Redis, or import below another --prefix."})
+    void aKeyWithThePrefixOfVarvesDatabasesIsFound() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        send(redis, "SET @redis-db/3/k 1");
+        assertThat(check(as("", redis))).contains("warning reserved-key");
+        new Import(as("", redis)).ends(ExitCode.FAILED);
+        shell.run(words("import " + as("", redis) + " --finish"));
+
+        works("import " + as("", redis) + " --check --prefix old/");
+        new Import(as("", redis), "--prefix", "old/").following().finish();
+        assertThat(stored()).containsOnlyKeys("old/@redis-db/3/k");
+    }
+
+    @Test
+    @Follows({
+        "A pop or a range of ranks that ends among them stops --follow.",
+        "Storing them with SORT BY nosort stops --follow.",
+        "Stop the programs that send such commands during the move, or import without --follow."
+    })
+    void tiedMembersAreCounted() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        String add = "for i = %d, %d do redis.call('ZADD', '%s', %s, string.rep('h', 256) .. i) end";
+        eval(redis, add.formatted(1, 1100, "apart", "i"));
+        assertThat(check(as("", redis))).noneMatch(finding -> finding.endsWith("tied-members"));
+        eval(redis, add.formatted(1, 1000, "due", "1"));
+        assertThat(check(as("", redis))).contains("note tied-members");
+        eval(redis, add.formatted(1001, 1001, "due", "1"));
+        assertThat(check(as("", redis))).contains("warning tied-members");
+        assertThat(said()).contains("1 key, such as 'due'");
+
+        new Import(as("", redis)).following().finish();
+        works("import " + as("", redis) + " --prefix plain/");
+    }
+
+    @Test
+    @Follows({
+        "Such a command stops --follow if it has more than 7,900 arguments.",
+        "So --follow compares the streams at its end"
+    })
+    void commandsWhoseArgumentsMatterAreNamed() throws Exception {
+        Map<String, String> replies = new HashMap<>(withInfo("redis_version:8.8.0"));
+        String calls = "cmdstat_xadd:calls=1";
+        replies.put("INFO commandstats", "$" + calls.length() + "\r\n" + calls);
+        assertThat(check(mock(replies))).contains("note long-commands", "note inexact-streams", "note stream-options");
+
+        RedisAddress redis = startRedis(NO_DELAY);
+        Import moving = new Import(as("", redis)).following();
+        send(redis, "SADD a 1", "SUNIONSTORE b" + " a".repeat(7898));
+        moving.finish();
+        assertThat(check(as("", redis))).contains("note long-commands").doesNotContain("note inexact-streams");
     }
 }

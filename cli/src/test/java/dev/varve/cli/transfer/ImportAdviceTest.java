@@ -186,4 +186,25 @@ class ImportAdviceTest extends AdviceFixture {
         works(line);
         new Import(as("", redis), "--prefix", "followed/").following().finish();
     }
+
+    @Test
+    @Follows({
+        "has taken writes meanwhile ... from INFO. Give the user +info.",
+        "other databases have keys. Give the user +info"
+    })
+    void aUserWithoutInfoGetsItOrAcceptsTheDoubt() throws Exception {
+        RedisAddress redis = startRedis("databases 40", "user app on >s3cret ~* +@read +function");
+        String line = "import " + as("app", redis);
+        send(redis, "SET a 1");
+        fails(line);
+        works(line + "/0 --leave-out writes");
+        send(redis, "ACL SETUSER app +info");
+        works(line);
+
+        send(redis, "ACL SETUSER app -info +select", "SELECT 33", "SET far 1");
+        fails(line + " --leave-out writes");
+        assertThat(said()).contains("1 key in database 33");
+        works(line + " --leave-out writes --all-databases");
+        assertThat(stored()).containsOnlyKeys("a", "@redis-db/33/far");
+    }
 }

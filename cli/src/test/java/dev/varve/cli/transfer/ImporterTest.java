@@ -87,7 +87,7 @@ class ImporterTest {
                 Progress progress = Progress.start(silentConsole(), "import", 3, "", 1);
                 Journal journal = Journal.open(directory.resolve("journal"), "large", false, Ticker.system())) {
             Outage outage = new Outage(Duration.ofSeconds(1), Ticker.system(), progress::say);
-            Importer importer = new Importer(client, journal, outage, progress, 1, false);
+            Importer importer = new Importer(client, _ -> {}, journal, outage, progress, 1, false);
 
             assertThatThrownBy(() -> importer.run(new LargeSource())).isInstanceOf(OutOfMemoryError.class);
             assertThat(journal.count()).isLessThanOrEqualTo(1);
@@ -165,7 +165,7 @@ class ImporterTest {
                 Journal journal = Journal.open(directory.resolve("journal"), "parts", false, Ticker.system())) {
             Outage outage = new Outage(Duration.ofSeconds(1), Ticker.system(), progress::say);
 
-            assertThat(new Importer(client, journal, outage, progress, 1, false)
+            assertThat(new Importer(client, _ -> {}, journal, outage, progress, 1, false)
                             .run(source)
                             .sent())
                     .isEqualTo(3);
@@ -197,7 +197,8 @@ class ImporterTest {
                         ServerOptions.builder(directory).http("127.0.0.1", 0).build());
                 VarveClient client = VarveClient.connect(RedisFixture.url(server))) {
             Outage outage = new Outage(Duration.ofSeconds(30), Ticker.system(), _ -> {});
-            new Importer(client, Journal.none(Ticker.system()), outage, RedisFixture.SILENT, 1, false).run(source);
+            new Importer(client, _ -> {}, Journal.none(Ticker.system()), outage, RedisFixture.SILENT, 1, false)
+                    .run(source);
             try (RangeReader keys = client.entriesWithTypes(RangeQuery.prefix(new byte[0]))) {
                 for (int i = 0; i < 2; i++) {
                     assertThat(Objects.requireNonNull(keys.nextListed()).ttl())

@@ -37,13 +37,12 @@ class MirrorTest extends RedisFixture {
         url += "/0";
         run(ExitCode.OK, "import", url, "--mirror", "--match", "j*s", "--allow-empty-source");
         assertThat(shell.err()).contains("1 key that is not in Redis: 'jobs'", "Deleted 1 key.");
-        run(ExitCode.OK, "import", url, "--mirror", "--yes", "-o", "json");
+        run(ExitCode.OK, "import", url, "--mirror", "--yes", "--replace-live-data", "-o", "json");
         assertThat(shell.out().strip().replace('"', '\''))
                 .isEqualTo("{'imported':1,'refused':0,'libraries':0,'surplus':2500,'deleted':2500}");
         assertThat(stored()).containsOnlyKeys("visits", "@redis-db/move/state");
         assertThat(call(varve(), "EXISTS jobs @redis-db/3/tags")).isEqualTo("1");
-
-        run(ExitCode.OK, "import", url, "--all-databases", "--mirror", "--yes");
+        run(ExitCode.OK, "import", url, "--all-databases", "--mirror", "--yes", "--replace-live-data");
         assertThat(call(varve(), "EXISTS @redis-db/3/tags")).isEqualTo("0");
     }
 
@@ -86,7 +85,7 @@ class MirrorTest extends RedisFixture {
         becomeUserOf("app:");
 
         run(ExitCode.OK, "import", url, "--all-databases", "--mirror", "--yes");
-        assertThat(shell.err()).contains("not in Redis: 'app:2'.", "this user may read");
+        assertThat(shell.err()).contains("not in Redis: 'app:2'.", "this user may read", "cannot remember this move");
         run(ExitCode.OK, "import", url, "--all-databases", "--verify");
         assertThat(shell.out()).contains("2 keys: no difference", "this user may read");
 

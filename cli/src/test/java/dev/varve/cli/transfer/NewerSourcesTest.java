@@ -50,6 +50,9 @@ class NewerSourcesTest extends FollowFixture {
             HEXPIRE h@ 900# FIELDS 2 f# f# (NX|XX|GT|LT)
             HSETEX h@ FIELDS 1 f# #(| FNX| FXX)(| EX 9000| KEEPTTL)
             HGETEX h@ FIELDS 2 f# f# (EX 9000|PERSIST)
+            ZADD z@ # m# # m#
+            (ZUNIONSTORE|ZINTERSTORE) z@ 2 z@ z@(| WEIGHTS # #) AGGREGATE COUNT
+            XREADGROUP GROUP (g|h) c# COUNT 3 CLAIM 0 STREAMS s@ >
             XADD s@ 1-* f #
             XADD s@ (KEEPREF|DELREF|ACKED) (MAXLEN ~ 2# LIMIT 8|MINID 1-#) 1-* f #
             XTRIM s@ (MAXLEN ~ 2# LIMIT 8|MINID 1-1#) (KEEPREF|DELREF|ACKED)
@@ -83,12 +86,44 @@ class NewerSourcesTest extends FollowFixture {
     }
 
     @Test
+    @Follows("Keep the writers stopped, and add --restart for an exact copy.")
+    void namesTheStreamsThatRedis88ReplicatesInexactly() throws Exception {
+        RedisAddress redis = start("XNACK", "Redis 8.8", NO_DELAY, "stream-node-max-entries 4");
+        RedisAddress third = redis.withDatabase(3);
+        eval(third, "for i = 1, 450 do redis.call('XADD', 'equal' .. i, '1-1', 'f', i) end");
+        for (String key : List.of("references", "surplus", "swapped")) {
+            eval(third, "for i = 1, 12 do redis.call('XADD', '" + key + "', '1-' .. i, 'f', i) end");
+            send(third, "XGROUP CREATE " + key + " g 0", "XREADGROUP GROUP g c STREAMS " + key + " >");
+        }
+        Import moving = new Import(as("", redis), "--all-databases").following();
+        send(third, "XDEL references 1-1", "XDELEX references DELREF IDS 1 1-1");
+        send(third, "XACK surplus g 1-1 1-3 1-4", "XTRIM surplus MINID ~ 1-9 ACKED");
+        // Whether Redis ends such a trim early depends on its blocks, so the test makes the difference itself.
+        send(third, "XTRIM swapped MAXLEN 11 ACKED", "XACK swapped g 1-1 1-2", "XTRIM swapped MAXLEN 11 ACKED");
+        catchUp(redis, "");
+        send(varve().withDatabase(3), "XDEL swapped 1-2", "XADD swapped 1-13 f 13");
+        moving.stop();
+        assertThat(moving.ends(ExitCode.FAILED))
+                .contains(
+                        "3 streams differ",
+                        "references' has 11 entries and 11 pending in Redis, and 11 entries and 12 pending")
+                .contains("surplus' has 9 entries", "swapped' has other entries", "--leave-out trimmed");
+
+        new Import(as("", redis), "--all-databases", "--restart").following().finish();
+        run(ExitCode.OK, "import", as("", redis), "--all-databases", "--verify");
+
+        Import allowed = new Import(as("", third) + "/3", "--prefix", "p:", "--leave-out", "trimmed").following();
+        send(third, "XDEL references 1-2", "XDELEX references DELREF IDS 1 1-2");
+        assertThat(allowed.finish()).contains("1 stream differs");
+    }
+
+    @Test
     void appliesTheCommandsOfValkey9() throws Exception {
         assertFollowsAndReplays(start("DELIFEQ", "Valkey 9.1", NO_DELAY, "appendonly yes"), OF_BOTH + OF_VALKEY);
     }
 
     private void assertFollowsAndReplays(RedisAddress redis, String forms, String... first) throws Exception {
-        Import moving = new Import(as("", redis), "--prefix", "live:", "--leave-out", "trimmed").following();
+        Import moving = new Import(as("", redis), "--prefix", "live:").following();
         List<String> lines = forms.lines().toList();
         List<String> commands = new ArrayList<>(List.of(first));
         for (int i = 0; i < 60 * lines.size(); i++) {

@@ -101,7 +101,7 @@ class RedisBackupsTest extends RedisFixture {
             assertThat(shell.out()).contains("would copy 2 keys", "1 library");
             with(FAILED, source, "--verify");
             assertThat(shell.out()).contains("missing: 2", "surplus: 1");
-            with(OK, source, "--mirror", "--yes");
+            with(OK, source, "--mirror", "--yes", "--replace-live-data");
             assertThat(shell.err()).contains("Reading 2 snapshots", "Loaded 1 library", "Deleted 1 key.");
             with(OK, source, "--verify");
             assertThat(shell.out()).contains("Compared 2 keys: no difference.");
@@ -115,8 +115,8 @@ class RedisBackupsTest extends RedisFixture {
         String changed = home(nodes.getLast()).resolve("dump.rdb").toString();
         run(FAILED, "import", at("first"), changed);
         assertThat(shell.err()).contains("different code for the library shop", "the right code last");
-        run(OK, "import", at("first"));
-        run(OK, "import", changed);
+        run(OK, "import", at("first"), "--replace-live-data");
+        run(OK, "import", changed, "--replace-live-data");
         assertThat(call(varve(), "FCALL seven 0")).isEqualTo("8");
     }
 
@@ -168,7 +168,7 @@ class RedisBackupsTest extends RedisFixture {
         run(OK, "import", low, high, "--mirror", "--yes");
         assertThat(shell.err()).doesNotContain("is missing");
         assertThat(stored()).hasSize(keys.size());
-        run(OK, "import", high, "--mirror", "--yes", "--format", "rdb");
+        run(OK, "import", high, "--mirror", "--yes", "--format", "rdb", "--replace-live-data");
         assertThat(stored()).hasSize(keys.size() - lowKeys);
     }
 
@@ -248,6 +248,24 @@ class RedisBackupsTest extends RedisFixture {
         gives("Oulu", base, increment, at("data/appendonlydir/appendonly.aof.manifest"));
         sh("rm data/appendonlydir/*.manifest");
         isRefused(at("data/appendonlydir"), "whose manifest is missing");
+    }
+
+    @Test
+    @Follows("This --format leaves out ... Import a log with --format aof, and the snapshots of all shards")
+    void aFormatSkipsNoOtherShardAndNoLaterWrite() throws Exception {
+        copyDataDirectory();
+        run(FAILED, "import", at("data/appendonlydir"), "--format", "rdb");
+        assertThat(shell.err()).contains("2.incr.aof", "--leave-out files");
+        gives("Turku", at("data/appendonlydir"), "--format", "rdb", "--leave-out", "files");
+        gives("Oulu", at("data"), "--format", "aof");
+        assertThat(shell.err()).contains("Reading the log", "Skipping", "dump.rdb");
+
+        sh("mkdir -p shards/2; mv data shards/1");
+        snapshot("shards/2/dump.rdb", List.of("other"));
+        run(FAILED, "import", at("shards"), "--format", "aof", "--mirror", "--yes", "--replace-live-data");
+        assertThat(shell.err()).contains("1 file: " + at("shards/2/dump.rdb"));
+        run(OK, "import", at("shards"), "--format", "rdb", "--replace-live-data");
+        assertThat(stored()).containsOnlyKeys("city", "other");
     }
 
     @Test

@@ -196,9 +196,17 @@ class RedisExportTest extends RedisFixture {
         becomeUserOf("@redis-db/3/");
         run(ExitCode.FAILED, "export", url + "/2");
         assertThat(shell.err()).contains("with --prefix");
-        run(ExitCode.OK, "export", url, "--prefix", "@redis-db/3/");
+        run(ExitCode.OK, "export", url, "--prefix", "@redis-db/3/", "--leave-out", "functions");
         assertThat(shell.err()).contains("Functions were not exported", "admin");
-        run(ExitCode.OK, "export", url + "/5", "--prefix", "@redis-db/3/", "--strip-prefix");
+        run(
+                ExitCode.OK,
+                "export",
+                url + "/5",
+                "--prefix",
+                "@redis-db/3/",
+                "--strip-prefix",
+                "--leave-out",
+                "functions");
         assertThat(call(redis, "INFO keyspace").lines().skip(1).map(line -> line.replaceFirst(",.*", "")))
                 .containsExactly("db1:keys=1", "db3:keys=1", "db5:keys=1");
 

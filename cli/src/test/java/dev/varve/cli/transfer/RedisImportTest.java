@@ -116,10 +116,10 @@ class RedisImportTest extends RedisFixture {
             }
         }
         assertThat(importFrom(as("default", address) + "/3", "--all-databases")).isEqualTo(ExitCode.USAGE);
-        assertThat(importFrom(as("reader", address), "--all-databases", "--leave-out", "functions"))
+        assertThat(importFrom(as("reader", address), "--all-databases", "--leave-out", "functions,writes"))
                 .as(shell.err())
                 .isEqualTo(ExitCode.OK);
-        assertThat(shell.err()).contains("Imported 257 entries");
+        assertThat(shell.err()).contains("Imported 258 entries");
         assertThat(importFrom(as("default", address), "--all-databases"))
                 .as(shell.err())
                 .isEqualTo(ExitCode.OK);
@@ -269,7 +269,9 @@ class RedisImportTest extends RedisFixture {
         call(first, "SET b 1"); // Slot 3300.
         call(second, "SET a 2"); // Slot 15495.
         for (String user : List.of("plain", "default")) {
-            assertThat(importFrom(as(user, first))).as(shell.err()).isEqualTo(ExitCode.OK);
+            assertThat(importFrom(as(user, first), "--leave-out", "writes"))
+                    .as(shell.err())
+                    .isEqualTo(ExitCode.OK);
             assertThat(shell.err()).contains("2 masters", "Imported 2 entries");
         }
         assertThat(stored()).containsOnlyKeys("a", "b");
@@ -289,7 +291,7 @@ class RedisImportTest extends RedisFixture {
             assertThat(importFrom(as(user, address))).isEqualTo(ExitCode.FAILED);
             assertThat(shell.err())
                     .contains("Imported 2 entries", "may not read them: 2", "'other'", "'log:1'", "--match");
-            assertThat(importFrom(as(user, address), "--match", "app:*", "--leave-out", "functions"))
+            assertThat(importFrom(as(user, address), "--match", "app:*", "--leave-out", "functions,writes,databases"))
                     .as(shell.err())
                     .isEqualTo(ExitCode.OK);
             assertThat(stored()).containsOnlyKeys("app:1", "app:2");

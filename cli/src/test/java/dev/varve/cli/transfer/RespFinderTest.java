@@ -51,9 +51,13 @@ class RespFinderTest extends RedisFixture {
 
         run(ExitCode.FAILED, "import", as("", redis));
         assertThat(shell.err()).contains("Not imported: 1 library", remedy);
-        run(ExitCode.OK, "import", as("", redis), "--verify");
+        run(ExitCode.FAILED, "import", as("", redis), "--verify");
+        assertThat(shell.out()).contains("add --leave-out functions");
+        run(ExitCode.OK, "import", as("", redis), "--verify", "--leave-out", "functions");
         assertThat(shell.out()).contains("The functions were not compared", remedy);
-        run(ExitCode.OK, "export", as("", redis), "--overwrite");
+        run(ExitCode.FAILED, "export", as("", redis), "--overwrite");
+        assertThat(shell.err()).contains("add --leave-out functions");
+        run(ExitCode.OK, "export", as("", redis), "--overwrite", "--leave-out", "functions");
         assertThat(shell.err()).contains("Functions were not exported", remedy);
     }
 

@@ -3,6 +3,7 @@ package dev.varve.cli.transfer;
 import static dev.varve.cli.transfer.RuleSource.ODD;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
 
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Main;
@@ -45,7 +46,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * The exit code 0 of an import means that the target has everything that the source had, or that each thing left out
  * was named and allowed by an option. This tries each {@link RuleSource} with each {@link Ending} that it can have.
  *
- * <p>All cases take about five minutes. With {@link Seeds#stride}, it takes a part of them, and every ending of a
+ * <p>All cases take about six minutes. With {@link Seeds#stride}, it takes a part of them, and every ending of a
  * followed Redis. The property {@code varve.rule.only} selects cases by a pattern, such as {@code CSV.*SIG}.
  */
 @Tag("proof")
@@ -61,6 +62,12 @@ class SuccessRuleTest extends RedisFixture {
         SOURCE_BREAKS_OFF(_ -> true),
         SOURCE_RESTARTS_EMPTY(RuleSource::isLive),
         SOURCE_TAKES_WRITES(source -> source.isLive() || source.format == SourceFormat.AOF),
+        SOURCE_RESTARTS_OLDER(source -> source == RuleSource.FOLLOWED_REDIS),
+        SOURCE_HIDES_INFO(source -> source.isLive() && !source.isFollowed()),
+        REPLICA_IS_PROMOTED(source -> source.isLive() && !source.isCluster()),
+        FILES_ARE_SKIPPED(source -> source == RuleSource.AOF_DIRECTORY),
+        REPEATED_AFTER_SWITCH(RuleSource::isOfRedis),
+        TARGET_IS_SLOW(source -> source.isLive() && !source.isCluster()),
         TARGET_DIES(_ -> true),
         TARGET_RESTARTS(_ -> true),
         TARGET_RESTARTS_EMPTY(_ -> true),
@@ -90,6 +97,10 @@ class SuccessRuleTest extends RedisFixture {
     private static final int VALUE_BYTES_MAX = 64 << 10;
 
     private record Run(int exitCode, String said) {}
+
+    private interface Action {
+        void run() throws Exception;
+    }
 
     private final NavigableMap<String, String> data = new TreeMap<>();
     private final List<String> words = new ArrayList<>();
@@ -131,6 +142,12 @@ class SuccessRuleTest extends RedisFixture {
             case SOURCE_BREAKS_OFF -> this::sourceBreaksOff;
             case SOURCE_RESTARTS_EMPTY -> this::sourceRestartsEmpty;
             case SOURCE_TAKES_WRITES -> this::sourceTakesWrites;
+            case SOURCE_RESTARTS_OLDER -> this::sourceRestartsOlder;
+            case SOURCE_HIDES_INFO -> this::sourceHidesInfo;
+            case REPLICA_IS_PROMOTED -> this::replicaIsPromoted;
+            case FILES_ARE_SKIPPED -> this::filesAreSkipped;
+            case REPEATED_AFTER_SWITCH -> this::repeatedAfterSwitch;
+            case TARGET_IS_SLOW -> this::targetIsSlow;
             case TARGET_DIES -> this::targetDies;
             case TARGET_RESTARTS -> () -> succeeds(prepare().runWith(VALUE, () -> restart("target")));
             case TARGET_RESTARTS_EMPTY -> () -> fails(prepare().runWith(VALUE, () -> restart("other")), "");
@@ -251,6 +268,100 @@ class SuccessRuleTest extends RedisFixture {
         Run allowed = runWith(moment, write);
         succeeds(allowed);
         assertThat(allowed.said).containsPattern("has (taken writes|grown)");
+    }
+
+    /** The snapshot lacks one key of many. The next runs must notice the restart too. */
+    private void sourceRestartsOlder() throws Exception {
+        prepare();
+        RedisAddress redis = masters.getFirst();
+        send(redis, "SAVE", "SET " + ODD + " late");
+        String named = "was restarted, and may have lost writes.* 4,500 keys, and Varve has 4,501 keys";
+        fails(run(line(url(server)), () -> restartRedis(redis)), named);
+        assertThat(stored()).containsKey(ODD);
+        needsLeaveOut("lost", named);
+    }
+
+    private void sourceHidesInfo() throws Exception {
+        prepare();
+        for (RedisAddress master : masters) {
+            send(master, "ACL SETUSER app on >s3cret ~* +@all -info");
+        }
+        words.set(0, as("app", masters.getFirst()));
+        needsLeaveOut("writes", "cannot tell whether .* has taken writes");
+        if (!source.isCluster()) {
+            send(masters.getFirst(), "SELECT 3", "SET " + ODD + " 1");
+            words.addAll(List.of("--leave-out", "writes"));
+            needsLeaveOut("databases", "1 key in database 3");
+        }
+    }
+
+    private void replicaIsPromoted() throws Exception {
+        prepare();
+        RedisAddress replica =
+                startRedis("replicaof 127.0.0.1 " + masters.getFirst().port(), "repl-diskless-sync-delay 0");
+        await(replica, "INFO replication", "master_link_status:up");
+        Run run = runWith(VALUE, () -> {
+            send(replica, "REPLICAOF NO ONE", "SET " + ODD + " late");
+            while (call(masters.getFirst(), "INFO replication").contains("port=" + replica.port())) {
+                Thread.sleep(20);
+            }
+        });
+        fails(run, replica.port() + " of .* was promoted, and has taken writes.*--leave-out writes");
+        words.set(0, as("", replica));
+        data.put(ODD, "late");
+        succeeds(run());
+    }
+
+    private void filesAreSkipped() throws Exception {
+        prepare();
+        Run ofBase = run("--format", "rdb", "--mirror", "--yes");
+        fails(ofBase, "leaves out 1 file: .*incr.aof.*--leave-out files");
+        Path shard = Files.createDirectory(directory.resolve("other-shard"));
+        words.add(RuleSource.RDB
+                .write(shard, new TreeMap<>(Map.of(ODD, "1")), Set.of())
+                .getFirst()
+                .toString());
+        words.addAll(List.of("--format", "aof"));
+        needsLeaveOut("files", "leaves out 1 file: .*other-shard/dump.rdb");
+    }
+
+    private void repeatedAfterSwitch() throws Exception {
+        prepare();
+        words.addAll(List.of("--mirror", "--yes"));
+        succeeds(run());
+        send(varve(), "MSET key-1 live new live");
+        fails(run(), "has finished here.*add --replace-live-data");
+        assertThat(call(varve(), "GET key-1") + call(varve(), "GET new")).isEqualTo("livelive");
+        succeeds(run("--replace-live-data"));
+    }
+
+    /** Each write with a time to live is slow. The list has two parts. */
+    private void targetIsSlow() throws Exception {
+        long deadline = 4_000_000_000_000L;
+        prepare();
+        eval(masters.getFirst(), "for i = 1, 1200 do redis.call('RPUSH', 'list', i) end");
+        send(masters.getFirst(), "PEXPIREAT list " + deadline, "PEXPIREAT key-1 " + deadline);
+        Run run = runSlowly();
+        assertThat(call(varve(), "LLEN list")).as(run.said).isEqualTo("1200");
+        for (String key : List.of("key-1", "list")) {
+            assertThat(Long.parseLong(call(varve(), "PEXPIRETIME " + key)))
+                    .as(key)
+                    .isCloseTo(deadline, within(2500L));
+        }
+        send(masters.getFirst(), "DEL list");
+        send(varve(), "DEL list");
+        succeeds(run);
+        if (!source.isFollowed()) {
+            server.close();
+            server = VarveServer.start(options("without-port").resp(null).build());
+            fails(runSlowly(), "1 key may expire up to .* late.*no port for Redis clients.*--leave-out deadlines");
+        }
+    }
+
+    private Run runSlowly() throws Exception {
+        try (Tripwire wire = new Tripwire(server.httpAddress().getPort(), "ttl", () -> Thread.sleep(2600))) {
+            return run(line(wire.repeating().url()));
+        }
     }
 
     private void targetDies() throws Exception {
@@ -405,12 +516,18 @@ class SuccessRuleTest extends RedisFixture {
 
     /** Runs an import in this process. When it shows a lag, an interrupt stands for Ctrl-C. */
     private Run run(List<String> line) throws Exception {
+        return run(line, () -> {});
+    }
+
+    /** @param whileFollowing runs before the interrupt */
+    private Run run(List<String> line, Action whileFollowing) throws Exception {
         Shell own = new Shell();
         own.environment.putAll(shell.environment);
         FutureTask<Integer> exitCode = new FutureTask<>(() -> own.run(line.toArray(String[]::new)));
         Thread thread = Thread.ofPlatform().daemon().start(exitCode);
         while (!thread.join(Duration.ofMillis(20))) {
             if (own.err().contains("Following: ")) {
+                whileFollowing.run();
                 thread.interrupt();
                 break;
             }

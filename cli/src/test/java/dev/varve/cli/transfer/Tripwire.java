@@ -26,12 +26,19 @@ final class Tripwire implements AutoCloseable {
     private final int target;
     private final String text;
     private final Executable action;
+    private volatile boolean repeats;
 
     Tripwire(int target, String text, Executable action) throws IOException {
         this.target = target;
         this.text = text;
         this.action = action;
         Thread.startVirtualThread(this::accept);
+    }
+
+    /** Runs the action before each such request. */
+    Tripwire repeating() {
+        repeats = true;
+        return this;
     }
 
     int port() {
@@ -70,7 +77,8 @@ final class Tripwire implements AutoCloseable {
             for (int length = requests.read(buffer); length >= 0; length = requests.read(buffer)) {
                 seen = seen.substring(Math.max(0, seen.length() - text.length()))
                         + new String(buffer, 0, length, ISO_8859_1);
-                if (seen.contains(text) && isTripped.compareAndSet(false, true)) {
+                if (seen.contains(text) && (isTripped.compareAndSet(false, true) || repeats)) {
+                    seen = "";
                     trip();
                 }
                 server.getOutputStream().write(buffer, 0, length);

@@ -63,13 +63,14 @@ class UsageAdviceTest extends AdviceFixture {
         corrected(line + " --format csv", "--format csv", "");
         corrected(line + " --check --verify", "--check", "");
         worksOnlyWith(line + " --tolerance 1m", "--verify");
-        worksOnlyWith(line + " --yes", "--mirror");
+
         corrected(line + "/3 --all-databases", "/3 ", " ");
         corrected(line + " --resp 6380", "--resp 6380", "--resp " + resp());
         corrected(line + " --resp 127.0.0.1:" + redis.port(), "--resp 127.0.0.1:" + redis.port(), "--resp " + resp());
         fails(line + " --follow --prefix p/ --keep-going");
         new Import(as("", redis), "--prefix", "p/").following().finish();
         assertThat(stored()).containsOnlyKeys("a", "p/a");
+        worksOnlyWith(line + " --prefix m/ --yes", "--mirror");
     }
 
     @Test

@@ -63,7 +63,8 @@ class RandomSortedSets extends RandomCollections {
     boolean isComparable(List<String> words) {
         if (words.getFirst().equals("ZADD") && words.contains("names")) {
             return words.stream().filter("0"::equals).count() >= members() / 2;
-        } else if (!aggregates().contains("COUNT") && Collections.indexOfSubList(words, List.of("AGGREGATE", "COUNT")) >= 0) {
+        } else if (!aggregates().contains("COUNT")
+                && Collections.indexOfSubList(words, List.of("AGGREGATE", "COUNT")) >= 0) {
             return false;
         }
         boolean byName = words.stream().anyMatch(word -> word.endsWith("LEX") || word.equals("ZLEXCOUNT"));

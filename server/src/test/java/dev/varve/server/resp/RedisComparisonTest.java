@@ -87,7 +87,14 @@ class RedisComparisonTest {
     /** These run only if they are chosen, since they need another program: Redis 8.8, or for locks Valkey 9.1. */
     private static Map<String, Function<RandomFamily.Round, RandomFamily>> laterFamilies() {
         return Map.of(
-                "aggregates", RandomAggregates::new, "conditions", RandomConditions::new, "references", RandomReferences::new, "locks", RandomLocks::new);
+                "aggregates",
+                RandomAggregates::new,
+                "conditions",
+                RandomConditions::new,
+                "references",
+                RandomReferences::new,
+                "locks",
+                RandomLocks::new);
     }
 
     @Test

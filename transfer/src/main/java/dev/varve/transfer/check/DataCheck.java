@@ -16,6 +16,7 @@ import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.importer.Item;
 import dev.varve.transfer.importer.Source;
+import dev.varve.transfer.redis.KeyMapping;
 import dev.varve.transfer.redis.Omissions;
 import dev.varve.transfer.redis.RedisSource;
 import java.io.IOException;
@@ -112,15 +113,26 @@ public final class DataCheck {
 
     private DataCheck() {}
 
-    /** Reads the whole source. */
-    public static List<Finding> run(Source source, Meter progress) throws IOException {
+    /**
+     * Reads the whole source.
+     *
+     * @param followed the mapping of a source that can be followed; null for a file
+     */
+    public static List<Finding> run(Source source, @Nullable KeyMapping followed, Meter progress) throws IOException {
         DataCheck check = new DataCheck();
+        FollowedKeys keys = followed == null ? null : new FollowedKeys(followed);
         for (Item item = source.next(); item != null; item = source.next()) {
             check.add(item);
+            if (keys != null) {
+                keys.add(item);
+            }
             progress.step(item.steps());
         }
         check.endKey();
         check.sizes();
+        if (keys != null) {
+            check.findings.addAll(keys.findings());
+        }
         check.omissions(source);
         check.libraries(source);
         return List.copyOf(check.findings);

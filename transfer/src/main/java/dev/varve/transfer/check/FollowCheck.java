@@ -43,6 +43,20 @@ final class FollowCheck {
     /** Writes may peak at so many times their present rate. */
     private static final int PEAK_FACTOR = 4;
 
+    /** The commands with any number of arguments that {@code --follow} cannot split. */
+    private static final List<String> UNSPLIT = List.of(
+            "bitfield",
+            "bitop",
+            "pfmerge",
+            "sdiffstore",
+            "sinterstore",
+            "sort",
+            "sunionstore",
+            "xadd",
+            "zdiffstore",
+            "zinterstore",
+            "zunionstore");
+
     /** The class {@code replica} of {@code client-output-buffer-limit}. A limit of 0 is none. */
     private record BufferLimit(long hardBytes, long softBytes, long softSeconds) {
         static final BufferLimit DEFAULT = new BufferLimit(256 << 20, 64 << 20, 60);
@@ -80,6 +94,8 @@ final class FollowCheck {
         check.outputBuffer();
         check.scripts();
         check.deadlines();
+        check.longCommands();
+        check.streams();
         if (!allDatabases) {
             check.otherDatabases();
         }
@@ -187,6 +203,37 @@ final class FollowCheck {
                     "Redis before 7.0 tells a replica the time that a key has left, and not its deadline. So --follow"
                             + " makes a new deadline late by its lag at that moment.",
                     "If --verify then finds only such deadlines, it names the --tolerance that accepts them.");
+        }
+    }
+
+    /** Redis counts commands, and not their arguments. */
+    private void longCommands() {
+        List<String> used = UNSPLIT.stream().filter(this::hasRun).toList();
+        if (!used.isEmpty()) {
+            add(
+                    "long-commands",
+                    NOTE,
+                    "Programs send " + String.join(", ", used).toUpperCase(Locale.ROOT)
+                            + ". Such a command stops --follow if it has more than 7,900 arguments.",
+                    "If a program sends so many, let it send smaller commands.");
+        }
+    }
+
+    /** Nor does it count their options. */
+    private void streams() {
+        if (info.isRedisFrom(8, 2) && Stream.of("xadd", "xtrim", "xdelex").anyMatch(this::hasRun)) {
+            add(
+                    "inexact-streams",
+                    NOTE,
+                    "Redis does not replicate the whole effect of a trim with ACKED, or of a delete with DELREF. So --follow compares the streams at its end, and stops if they differ.",
+                    "If programs use these options, allow time for a second copy after they have stopped.");
+        }
+        if (info.isRedisFrom(8, 4) && Stream.of("xadd", "xreadgroup").anyMatch(this::hasRun)) {
+            add(
+                    "stream-options",
+                    NOTE,
+                    "Varve lacks the option CLAIM for reading a group, and IDMP and IDMPAUTO for adding an entry. A move copies their effects, but a program that sends them fails after the switch.",
+                    "Look for these options in your programs.");
         }
     }
 

@@ -118,6 +118,10 @@ public final class AofFiles {
                 + ".");
     }
 
+    List<StoredFile> files() {
+        return files;
+    }
+
     /** The sum of the sizes of the files, as they are stored. */
     public long storedBytes() {
         return files.stream().mapToLong(StoredFile::sizeBytes).sum();

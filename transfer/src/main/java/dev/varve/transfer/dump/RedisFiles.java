@@ -11,6 +11,8 @@ import dev.varve.transfer.files.Listing;
 import dev.varve.transfer.files.StoredFile;
 import dev.varve.transfer.files.TarFile;
 import dev.varve.transfer.files.ZipSource;
+import dev.varve.transfer.importer.Loss;
+import dev.varve.transfer.text.CountedInput;
 import dev.varve.transfer.text.Unpacked;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,8 +20,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.LongConsumer;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -37,7 +41,15 @@ public final class RedisFiles {
     private final @Nullable AofFiles log;
     private final List<String> remarks;
 
+    /** The skipped files that may have keys which the others lack. */
+    private final List<Found> omitted;
+
     private RedisFiles(List<StoredFile> snapshots, @Nullable AofFiles log, List<String> remarks) {
+        this(snapshots, log, remarks, List.of());
+    }
+
+    private RedisFiles(List<StoredFile> snapshots, @Nullable AofFiles log, List<String> remarks, List<Found> omitted) {
+        this.omitted = omitted;
         this.snapshots = snapshots;
         this.log = log;
         this.remarks = remarks;
@@ -161,9 +173,15 @@ public final class RedisFiles {
             if (taken.isEmpty()) {
                 throw new TransferException("The source has a log of Redis, and no snapshot. Leave out --format.");
             }
-            return new RedisFiles(files(taken), null, remarks(taken, all));
+            List<Found> own = those(taken, Role.SNAPSHOT::equals);
+            List<Found> omitted = skipped(all, files(taken)).stream()
+                    .filter(part -> part.role.belongsToLog() && part.role != Role.MANIFEST && !isEmpty(part.file))
+                    .filter(part -> own.stream().noneMatch(snapshot -> areOfOneServer(snapshot.file, part.file)))
+                    .toList();
+            return new RedisFiles(
+                    files(taken), null, remarks(some(taken, "snapshot"), skipped(all, files(taken))), omitted);
         }
-        return ofLog(logs.isEmpty() ? parts : logs, files(all));
+        return ofLog(logs.isEmpty() ? parts : logs, all, loose);
     }
 
     /** Returns whether a file is a part of a manifest's log, or a leftover in its directory. */
@@ -203,7 +221,7 @@ public final class RedisFiles {
         return plainFormat == null ? "" : " To store each file as a value, add --format " + plainFormat + ".";
     }
 
-    private static RedisFiles ofLog(List<Found> logs, List<StoredFile> all) throws IOException {
+    private static RedisFiles ofLog(List<Found> logs, List<Found> all, List<Found> loose) throws IOException {
         if (logs.isEmpty()) {
             throw new TransferException("The source has a snapshot of Redis, and no log. Leave out --format.");
         } else if (logs.size() > 1) {
@@ -215,22 +233,45 @@ public final class RedisFiles {
         AofFiles log = logs.getFirst().role == Role.MANIFEST
                 ? AofFiles.listedBy(
                         file,
-                        all.stream()
+                        files(all).stream()
                                 .filter(each -> each.folder().equals(file.folder()))
                                 .toList())
                 : AofFiles.of(file, logs.getFirst().role != Role.LOG);
-        return new RedisFiles(List.of(), log, List.of());
+        List<StoredFile> taken = new ArrayList<>(log.files());
+        taken.add(file);
+        List<Found> omitted = skipped(loose, taken).stream()
+                .filter(other -> other.role.isOfRedis())
+                .filter(other -> other.role != Role.SNAPSHOT || !areOfOneServer(other.file, file))
+                .toList();
+        return new RedisFiles(List.of(), log, remarks("the log " + file, skipped(all, taken)), omitted);
     }
 
-    private static List<String> remarks(List<Found> taken, List<Found> all) {
-        List<String> remarks = new ArrayList<>();
-        remarks.add("Reading " + some(taken, "snapshot") + ".");
-        List<Found> skipped =
-                all.stream().filter(found -> !taken.contains(found)).toList();
-        if (!skipped.isEmpty()) {
-            remarks.add("Skipping " + some(skipped, "other file") + ".");
+    /** Returns whether a snapshot and a file of a log have the places and names that one Redis gives them. */
+    private static boolean areOfOneServer(StoredFile snapshot, StoredFile ofLog) {
+        String stem = snapshot.name().replaceFirst("\\..*", ".");
+        return ofLog.folder().matches(Pattern.quote(snapshot.folder()) + "([^/]+/)?")
+                && (Unpacked.nameOf(snapshot.name()).equals("dump.rdb")
+                        || ofLog.name().startsWith(stem))
+                && (ofLog.folder().equals(snapshot.folder()) || ofLog.folder().matches(".*(appendonly|aof)[^/]*/"));
+    }
+
+    /** A compressed file has bytes even then. */
+    private static boolean isEmpty(StoredFile file) {
+        try (CountedInput in = DumpFile.open(file, _ -> {})) {
+            return in.peek() < 0;
+        } catch (IOException | TransferException e) {
+            return false;
         }
-        return remarks;
+    }
+
+    private static List<Found> skipped(List<Found> all, List<StoredFile> taken) {
+        Set<StoredFile> known = Set.copyOf(taken);
+        return all.stream().filter(found -> !known.contains(found.file)).toList();
+    }
+
+    private static List<String> remarks(String taken, List<Found> skipped) {
+        String reading = "Reading " + taken + ".";
+        return skipped.isEmpty() ? List.of(reading) : List.of(reading, "Skipping " + some(skipped, "other file") + ".");
     }
 
     private static String some(List<Found> files, String noun) {
@@ -276,8 +317,18 @@ public final class RedisFiles {
         return Objects.requireNonNull(log, "the files are a log");
     }
 
-    /** Says which snapshots were found, unless the user has named a single one. */
-    List<String> remarks() {
+    /** Returns what the chosen format leaves out. The snapshot and the log of one server count as the same keys. */
+    public List<Loss> losses() {
+        if (omitted.isEmpty()) {
+            return List.of();
+        }
+        String message = "This --format leaves out " + some(omitted, "file") + ". They may have other shards, or later"
+                + " writes. Import a log with --format aof, and the snapshots of all shards in one command.";
+        return List.of(new Loss(Loss.Kind.FILES, message));
+    }
+
+    /** Says which files were found, unless the user has named a single one. */
+    public List<String> remarks() {
         return remarks;
     }
 }

@@ -26,7 +26,7 @@ public final class TarFile {
 
     private final Path archive;
 
-    /** Stands behind the file that was closed last; null if that is the last file, or if a file is open. */
+    /** A reader positioned after the last closed file. Null after the final file, and while a file is open. */
     private @Nullable Reader idle;
 
     private int lastFile;

@@ -105,6 +105,11 @@ final class Follower implements AutoCloseable {
             try (RedisConnection redis = masters.connect(master)) {
                 closeAtEnd(redis::close);
                 RedisInfo info = RedisInfo.of(redis, master);
+                Position position = replay.position();
+                if (position != null && position.mayBeAheadOf(info)) {
+                    move.allowOlderCopy(slots, info);
+                }
+                replay.noteProcess(info);
                 try (ReplicaLink link = ReplicaLink.open(redis, master, replay.position(), move.display()::say)) {
                     closeAtEnd(link::close);
                     outage.answered();
@@ -162,8 +167,7 @@ final class Follower implements AutoCloseable {
         if (position == null || position.history().equals(link.history())) {
             return Long.MAX_VALUE;
         }
-        boolean isHeir = leadsTo(link, master)
-                && position.history().equals(master.fields().get("master_replid2"));
+        boolean isHeir = leadsTo(link, master) && master.continues(position.history());
         return isHeir ? master.number("second_repl_offset") - 1 : 0;
     }
 
@@ -288,7 +292,11 @@ final class Follower implements AutoCloseable {
                 sampled = master;
             }
             long now = ticker.nanos();
-            lag.sample(now, Masters.offset(RedisInfo.ofReplication(sampling, master)));
+            RedisInfo info = RedisInfo.ofReplication(sampling, master);
+            if (!masters.mayChange()) {
+                masters.promotions().note(info);
+            }
+            lag.sample(now, Masters.offset(info));
             return lag.nanos(ticker.nanos());
         } catch (IOException | TransferException e) { // The link reports a master that is away.
             stopSampling();

@@ -45,6 +45,7 @@ public final class Following {
         SourceWatch watch = new SourceWatch(move, masters);
         watch.requireAllDatabases();
         move.countSourceBy(watch::keys);
+        move.compareStreamsAtEnd();
         if (move.begin(address.toString(), masters.slots(), masters::histories)) {
             if (masters.slots().size() > 1) {
                 move.display()
@@ -59,6 +60,10 @@ public final class Following {
             }
             watch.requireAllDatabases();
             requireRest(watch);
+            watch.requireNoPromotion();
+            if (!move.leavesOut(Loss.Kind.WRITES) || watch.writes() == null) {
+                watch.requireEqualStreams();
+            }
         } else {
             watch.begin();
             if (move.hasOtherFingerprint(watch.fingerprint())) {

@@ -28,7 +28,7 @@ final class LibraryCopy {
         Loss loss = RedisFunctions.load(libraries, code -> port.ask(Rewriter.of("FUNCTION", "LOAD", "REPLACE", code)))
                 .loss();
         if (loss != null) {
-            report(loss);
+            move.allow(loss);
         }
     }
 
@@ -61,14 +61,7 @@ final class LibraryCopy {
         if (port.ask(command) instanceof Refusal refusal && !refusal.message().equals("ERR Library not found")) {
             String why = String.valueOf(
                     Port.refused("apply " + description, refusal.message()).getMessage());
-            report(new Loss(Loss.Kind.FUNCTIONS, why));
+            move.allow(new Loss(Loss.Kind.FUNCTIONS, why));
         }
-    }
-
-    private void report(Loss loss) {
-        if (!move.leavesOut(loss.kind())) {
-            throw new TransferException(loss.refusal());
-        }
-        move.display().say(loss.message().replaceAll("\\p{Cc}", " "));
     }
 }

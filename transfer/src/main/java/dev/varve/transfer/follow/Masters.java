@@ -1,6 +1,7 @@
 package dev.varve.transfer.follow;
 
 import dev.varve.transfer.TransferException;
+import dev.varve.transfer.redis.Promotions;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisCluster;
 import dev.varve.transfer.redis.RedisConnection;
@@ -21,6 +22,7 @@ final class Masters {
     private final RedisSource.Connector connector;
     private final boolean isCluster;
     private final List<Slots> slots;
+    private final Promotions promotions;
     private volatile List<RedisAddress> replicas;
     private volatile Map<Slots, RedisAddress> known;
 
@@ -28,10 +30,12 @@ final class Masters {
     Masters(RedisAddress address, RedisSource.Connector connector) {
         this.address = address;
         this.connector = connector;
+        this.promotions = new Promotions(connector);
         try (RedisConnection redis = connector.connect(address)) {
             var _ = redis.call("PING"); // Its error asks for a missing password.
             RedisInfo info = RedisInfo.of(redis, address);
             var _ = offset(info);
+            promotions.note(info);
             isCluster = info.isInCluster();
             known = isCluster ? bySlots(redis, address) : Map.of(Slots.ALL, address);
             replicas = isCluster ? RedisCluster.replicas(redis, address) : List.of();
@@ -59,6 +63,10 @@ final class Masters {
 
     List<Slots> slots() {
         return slots;
+    }
+
+    Promotions promotions() {
+        return promotions;
     }
 
     /** Whether a master can be replaced while its connection stays open. */

@@ -6,15 +6,19 @@ import dev.varve.client.Entry;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
+import dev.varve.client.VarveException;
 import dev.varve.client.WriteBatch;
 import dev.varve.storage.io.Ticker;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
+import dev.varve.transfer.importer.Deadlines;
 import dev.varve.transfer.importer.Importer;
 import dev.varve.transfer.importer.Journal;
 import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
+import dev.varve.transfer.redis.KeyMapping;
+import dev.varve.transfer.redis.RedisInfo;
 import dev.varve.transfer.redis.RedisKey;
 import java.io.IOException;
 import java.time.Duration;
@@ -95,6 +99,11 @@ public final class Move {
     private volatile ToLongFunction<Slots> sourceKeys = _ -> Integer.MAX_VALUE;
     private volatile boolean isUnfinished;
 
+    /** Whether the source can be compared with the target before the last step. A file cannot. */
+    private volatile boolean comparesStreams;
+
+    private volatile boolean mayHaveTrimmedMore;
+
     public Move(VarveClient client, Port.Opener port, Scope scope, Options options, Ticker ticker, Display display) {
         this.target = new Target(client, port, new Outage(options.patience, ticker, display::say));
         this.scope = scope;
@@ -129,6 +138,14 @@ public final class Move {
         return options.leftOut.contains(kind);
     }
 
+    /** Names a loss, or throws a {@link TransferException} unless the user has allowed it. */
+    void allow(Loss loss) {
+        if (!leavesOut(loss.kind())) {
+            throw new TransferException(loss.refusal());
+        }
+        display.say(loss.message().replaceAll("\\p{Cc}", " "));
+    }
+
     /** Whether the target has keys of this move, and its last step has not begun. */
     public boolean isUnfinished() {
         return isUnfinished;
@@ -154,7 +171,7 @@ public final class Move {
         UnfinishedMoves others = others();
         others.requireNoneIn(scope.ranges());
         boolean isOwn = !stored.isEmpty()
-                && (stored.values().stream().allMatch(at -> at.origin().equals(source))
+                && (stored.values().stream().allMatch(at -> at.source().equals(source))
                         || stored.values().stream()
                                 .filter(this::isOfSameDatabases)
                                 .map(Position::history)
@@ -186,6 +203,7 @@ public final class Move {
             display.say("The masters have other slots than in the earlier run, so the copy starts again.");
         }
         resumed = resumes ? stored : Map.of();
+        mayHaveTrimmedMore = resumes;
         if (!resumes) {
             uncopied.addAll(keys);
             obsolete.addAll(stored.keySet());
@@ -196,7 +214,7 @@ public final class Move {
 
     /** All databases of a server have one replication id, and the address of the server ends with the database. */
     private boolean isOfSameDatabases(Position at) {
-        return scope.mapping().allDatabases() || at.origin().endsWith("/" + scope.onlyDatabase());
+        return scope.mapping().allDatabases() || at.source().endsWith("/" + scope.onlyDatabase());
     }
 
     private void requireReplaceable(boolean isLive) {
@@ -223,6 +241,19 @@ public final class Move {
             }
         }));
         return positions;
+    }
+
+    /** Leaves the mark of a finished move for an import that has needed no position. */
+    public static void markFinished(VarveClient client, Outage outage, KeyMapping mapping) {
+        byte[] key = bytes(STATE_PREFIX + new Scope(mapping, 0).identity() + FINISHED);
+        while (true) {
+            try {
+                client.put(key, bytes(FINISHED));
+                return;
+            } catch (VarveException e) {
+                outage.pauseOrThrow(e);
+            }
+        }
     }
 
     /** Returns whether a key of Varve only says that a move has finished. */
@@ -296,6 +327,30 @@ public final class Move {
             throw new TransferException("The source has " + has + ", and its copy would replace "
                     + Wording.count(keys, "key") + " of Varve. It may have lost its data in a restart, so these keys"
                     + " were not deleted. To delete them, add --allow-empty-source.");
+        }
+    }
+
+    /**
+     * Refuses to replace the copy by that of a server which was restarted, unless the user allows it. A server with an
+     * append-only log and no fewer keys is taken to have lost nothing.
+     */
+    synchronized void allowOlderCopy(Slots slots, RedisInfo server) {
+        requireFullSource(slots);
+        long coming = sourceKeys.applyAsLong(slots);
+        long keys = count(slots);
+        if (keys == 0 || (server.number("aof_enabled") == 1 && !server.isReplica() && coming >= keys)) {
+            return;
+        }
+        Loss loss = new Loss(
+                Loss.Kind.LOST,
+                server.address() + (server.isReplica() ? " or its master" : "")
+                        + " was restarted, and may have lost writes that Varve has. It has "
+                        + Wording.count(coming, "key") + ", and Varve has "
+                        + Wording.count(keys, "key") + " from it. A new copy removes such writes from Varve too.");
+        if (options.allowsEmptySource && keys > 2 * coming) {
+            display.say(loss.message());
+        } else {
+            allow(loss);
         }
     }
 
@@ -381,7 +436,15 @@ public final class Move {
     long copy(Source snapshot) throws IOException {
         Importer.Result result;
         try (Display.Task task = display.begin("copy", snapshot.steps(), snapshot.countsKeys())) {
-            result = new Importer(target.client(), Journal.none(ticker), target.outage(), task, options.parallel, false)
+            Deadlines deadlines = new ExactDeadlines(target.opener(), target.outage());
+            result = new Importer(
+                            target.client(),
+                            deadlines,
+                            Journal.none(ticker),
+                            target.outage(),
+                            task,
+                            options.parallel,
+                            false)
                     .run(snapshot);
         } catch (TransferException e) {
             // Commands would miss a skipped key, so that option is not there.
@@ -390,7 +453,31 @@ public final class Move {
         if (!snapshot.isWhole() || result.refused() > 0) {
             throw new TransferException("The copy is incomplete. " + String.join(" ", snapshot.findings()));
         }
+        result.losses().forEach(this::allow);
         return result.sent();
+    }
+
+    // ---- Streams ----
+
+    /** Announces a {@link StreamComparison}, which finds the effects of inexact trims. */
+    void compareStreamsAtEnd() {
+        comparesStreams = true;
+    }
+
+    /** Notes a step that {@link Step#mayTrimMore}. Without a comparison, the user must allow it. */
+    void allowTrim(Step trim) {
+        if (!comparesStreams && !(mayHaveTrimmedMore && leavesOut(Loss.Kind.TRIMMED))) {
+            allow(new Loss(
+                    Loss.Kind.TRIMMED,
+                    trim.describe() + " has ACKED and MAXLEN. Redis may stop above that length, and Varve then"
+                            + " trims more acknowledged entries. --verify shows such streams."));
+        }
+        mayHaveTrimmedMore = true;
+    }
+
+    /** Whether this run has applied such a step, or continues a run that may have. */
+    boolean mayHaveTrimmedMore() {
+        return mayHaveTrimmedMore;
     }
 
     // ---- The end ----
@@ -462,7 +549,7 @@ public final class Move {
         Map<String, Position> marks = new HashMap<>();
         WriteBatch marking = requiring(stored);
         stored.forEach((key, at) -> {
-            Position mark = new Position(at.origin(), Position.FINISHING, fingerprint, 0, datesFields, 0);
+            Position mark = new Position(at.source(), Position.FINISHING, fingerprint, 0, datesFields, 0);
             marks.put(key, mark);
             marking.put(bytes(key), bytes(mark.text()));
             deleteTicket(at, marking);

@@ -1,6 +1,7 @@
 package dev.varve.transfer.follow;
 
 import dev.varve.transfer.TransferException;
+import dev.varve.transfer.redis.RedisInfo;
 import java.util.HexFormat;
 import java.util.Objects;
 import java.util.regex.Matcher;
@@ -10,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * How far the commands of one master or file are applied. The target stores it as one line of text.
  *
- * @param origin names the source, without blanks
+ * @param origin names the source, without blanks. The id of its process may follow, after a {@code #}
  * @param history Redis's replication id, or {@link #COPYING} or {@link #FINISHING}
  * @param offset the end of a command, in Redis's count of bytes
  * @param database the database that is selected there
@@ -48,6 +49,37 @@ record Position(
                 Boolean.parseBoolean(words.group(5)),
                 Long.parseLong(words.group(6)),
                 Objects.requireNonNullElse(words.group(7), ""));
+    }
+
+    /** Returns the origin without the id of its process. */
+    String source() {
+        return origin.replaceFirst("#.*", "");
+    }
+
+    /** Returns the origin for the commands of a server. */
+    static String origin(String source, RedisInfo server) {
+        String process = server.fields().getOrDefault("run_id", "");
+        return process.matches("\\w+") ? source + "#" + process : source;
+    }
+
+    /**
+     * Returns whether a restart may have taken writes from a server that were applied here. A failover does not count:
+     * programs have gone on with the new master. Nor does a new replication id alone, which Redis also takes when it
+     * frees its backlog.
+     */
+    boolean mayBeAheadOf(RedisInfo server) {
+        if (history.equals(server.fields().get("master_replid"))) {
+            return false;
+        }
+        boolean isOtherProcess = !origin.equals(source()) && !origin.equals(origin(source(), server));
+        boolean wasReplica = server.number("total_net_repl_input_bytes") > 0;
+        if (server.continues(history)) { // Before 7.0, only a promoted replica does.
+            return isOtherProcess
+                    && !wasReplica
+                    && server.majorVersion() >= 7
+                    && server.number("second_repl_offset") <= offset;
+        }
+        return server.isReplica() || (isOtherProcess && !wasReplica);
     }
 
     /** Returns whether commands can follow. */

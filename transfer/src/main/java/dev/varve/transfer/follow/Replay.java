@@ -6,8 +6,8 @@ import dev.varve.commands.operations.Numbers;
 import dev.varve.storage.io.Environment;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.dump.RdbSource;
-import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.redis.RedisConnection.Refusal;
+import dev.varve.transfer.redis.RedisInfo;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -69,8 +69,8 @@ final class Replay implements AutoCloseable {
     /** What the target has; null before the first copy. */
     private @Nullable Position stored;
 
+    private String origin;
     private boolean hasKeys;
-    private boolean hasWarnedOfTrims;
 
     // The place behind the last command that was accepted.
     private String history = Position.COPYING;
@@ -94,6 +94,7 @@ final class Replay implements AutoCloseable {
         this.libraries = new LibraryCopy(move, port);
         this.rewriter = new Rewriter(scope, Environment.system().wallClock());
         this.stored = move.resumed(slots);
+        this.origin = move.origin();
         this.hasKeys = !move.wasEmpty();
     }
 
@@ -101,6 +102,11 @@ final class Replay implements AutoCloseable {
     @Nullable
     Position position() {
         return stored != null && stored.isInStream() ? stored : null;
+    }
+
+    /** The next positions name this server's process, so that a later run notices its restart. */
+    void noteProcess(RedisInfo server) {
+        origin = Position.origin(move.origin(), server);
     }
 
     private Position stored() {
@@ -139,7 +145,7 @@ final class Replay implements AutoCloseable {
     /** Stores the position of the snapshot. */
     void endCopy(String newHistory, long newOffset) {
         try {
-            apply(List.of(), new Position(move.origin(), newHistory, newOffset, database, datesFields, 0));
+            apply(List.of(), new Position(origin, newHistory, newOffset, database, datesFields, 0));
         } catch (TransferException e) {
             // No position guards a copy, so this one may have overwritten newer data of another import.
             stored = move.reset(slots);
@@ -208,19 +214,6 @@ final class Replay implements AutoCloseable {
         return number.intValue();
     }
 
-    private void allowTrim(Step trim) {
-        Loss loss = new Loss(
-                Loss.Kind.TRIMMED,
-                trim.describe() + " has ACKED and MAXLEN. Redis may stop above that length, and Varve then"
-                        + " trims more acknowledged entries. --verify shows such streams.");
-        if (!move.leavesOut(loss.kind())) {
-            throw new TransferException(loss.refusal());
-        } else if (!hasWarnedOfTrims) {
-            hasWarnedOfTrims = true;
-            move.display().say(loss.message());
-        }
-    }
-
     private void add(byte[][] command) {
         List<Step> steps;
         try {
@@ -229,7 +222,7 @@ final class Replay implements AutoCloseable {
                         + " until the resharding is complete.");
             }
             steps = rewriter.steps(command, database);
-            steps.stream().filter(Step::mayTrimMore).forEach(this::allowTrim);
+            steps.stream().filter(Step::mayTrimMore).forEach(move::allowTrim);
         } catch (TransferException e) {
             flush();
             throw e;
@@ -259,7 +252,7 @@ final class Replay implements AutoCloseable {
 
     /** @param steps those of the command behind the offset that are accepted, too */
     private void flush(int steps) {
-        Position next = new Position(move.origin(), history, offset, database, datesFields, steps);
+        Position next = new Position(origin, history, offset, database, datesFields, steps);
         if (!awaitsStep() && !next.equals(stored)) {
             apply(batch, next);
             batch.clear();

@@ -18,6 +18,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -112,6 +113,28 @@ final class SourceWatch {
                 && at != null
                 && at.isInStream()
                 && ask(slots, (redis, master) -> StreamTail.isOutside(move.scope(), at, redis, master));
+    }
+
+    /** Refuses to end a move whose source has a promoted replica with writes of its own. */
+    void requireNoPromotion() {
+        for (Slots slots : masters.slots()) {
+            masters.promotions()
+                    .find(ask(slots, RedisInfo::of), move.display()::say)
+                    .forEach(move::allow);
+        }
+    }
+
+    /** Refuses to end a move with streams that differ. The source must rest. */
+    void requireEqualStreams() {
+        for (Slots slots : masters.slots()) {
+            WriteCounts known = Objects.requireNonNull(counts.get(slots));
+            boolean mayUseStreams =
+                    known.calls().isEmpty() || known.calls().keySet().stream().anyMatch(name -> name.startsWith("x"));
+            if (known.info().isRedisFrom(8, 2) && (mayUseStreams || move.mayHaveTrimmedMore())) {
+                ask(slots, (redis, _) -> Optional.ofNullable(StreamComparison.run(move, slots, redis)))
+                        .ifPresent(move::allow);
+            }
+        }
     }
 
     /** Names the programs that were quiet during the watch, but may write again. */

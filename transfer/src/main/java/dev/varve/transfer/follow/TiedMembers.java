@@ -11,10 +11,13 @@ import java.util.Set;
  * range of ranks ends among tied members, the script sorts those by name, and exchanges the ones that the command has
  * selected wrongly. Where that is impossible, the step fails before it writes.
  */
-final class TiedMembers {
+public final class TiedMembers {
 
     /** Each pop reads all members that are tied with its last one. */
-    static final int TIED_MAX = 1000;
+    public static final int TIED_MAX = 1000;
+
+    /** Varve orders members by so many of their first bytes. */
+    public static final int ORDERED_BYTES = 256;
 
     private static final Set<String> COMMANDS = Set.of("ZPOPMIN", "ZPOPMAX", "ZREMRANGEBYRANK", "ZRANGESTORE", "SORT");
 

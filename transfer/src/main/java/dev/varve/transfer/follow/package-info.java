@@ -7,6 +7,7 @@
  * Replay      a snapshot, and then commands, in the same write as their Position
  * Rewriter    what Varve gets for a command                      Ticket      a step that is too large to span shards
  * TiedMembers pops that select the same members as in Redis
+ * SourceWatch late writes and promoted replicas                  StreamComparison  streams that differ at the end
  * Move        the target: its Scope, the state of the move, and the LastStep
  * </pre>
  *

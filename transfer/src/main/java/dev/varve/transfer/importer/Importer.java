@@ -81,8 +81,9 @@ public final class Importer {
      * @param sentBytes bytes of their values
      * @param skipped entries that it had acknowledged in an earlier run
      * @param refused entries that it refused, if that does not end the import
+     * @param losses deadlines that are late
      */
-    public record Result(long sent, long sentBytes, long skipped, long refused) {}
+    public record Result(long sent, long sentBytes, long skipped, long refused, List<Loss> losses) {}
 
     /** An item and its value, as text if it is some. */
     private record Ready(
@@ -102,14 +103,20 @@ public final class Importer {
     }
 
     public Importer(
-            VarveClient client, Journal journal, Outage outage, Meter progress, int parallel, boolean keepGoing) {
+            VarveClient client,
+            Deadlines deadlines,
+            Journal journal,
+            Outage outage,
+            Meter progress,
+            int parallel,
+            boolean keepGoing) {
         this.client = client;
         this.journal = journal;
         this.outage = outage;
         this.progress = progress;
         this.keepGoing = keepGoing;
         this.flight = new Flight(parallel, this::work);
-        this.delays = new Delays(progress);
+        this.delays = new Delays(deadlines);
     }
 
     /**
@@ -141,6 +148,7 @@ public final class Importer {
                 }
                 if (open != null && (item == null || !open.continuesWith(item))) {
                     journal.acknowledge(open.close());
+                    delays.correct(open.takeLate());
                     open = null;
                 }
                 if (item == null) {
@@ -174,7 +182,7 @@ public final class Importer {
         if (probeKey != null) {
             checkStore(probeKey); // The server may have come back from an outage with an empty directory.
         }
-        return new Result(sent.get(), sentBytes.get(), skipped, refused.get());
+        return new Result(sent.get(), sentBytes.get(), skipped, refused.get(), delays.losses());
     }
 
     private void add(Item item) {
@@ -303,7 +311,7 @@ public final class Importer {
             }
             return;
         }
-        boolean hasDeadlines = entries.stream().anyMatch(entry -> entry.item().hasDeadline());
+        List<Item> items = entries.stream().map(Ready::item).toList();
         int repeats = 0;
         while (true) {
             try {
@@ -316,9 +324,11 @@ public final class Importer {
                     write(entries);
                 }
                 outage.answered();
-                if (hasDeadlines && delays.mustRepeat(sentAt, repeats++)) {
+                Delays.Late late = Delays.late(items, sentAt);
+                if (late != null && delays.mustRepeat(repeats++)) {
                     continue;
                 }
+                delays.correct(late);
                 acknowledged(entries);
                 return;
             } catch (RefusedException e) {
@@ -370,11 +380,15 @@ public final class Importer {
             } else if (!hasOnlyStrings) {
                 long sentAt = Delays.nowMillis();
                 sequence.send(item, part, client, outage);
-                for (int repeats = 0; item.hasDeadline() && delays.mustRepeat(sentAt, repeats); repeats++) {
+                Delays.Late late = Delays.late(List.of(item), sentAt);
+                for (int repeats = 0; late != null && delays.mustRepeat(repeats); repeats++) {
                     sentAt = Delays.nowMillis();
                     sequence.sendDeadline(item, part, client, outage);
+                    late = Delays.late(List.of(item), sentAt);
                 }
+                sequence.noteLate(late);
                 acknowledged(List.of(Ready.of(item, new byte[0])));
+                delays.correct(sequence.takeLate());
                 return;
             }
         } catch (RefusedException e) {

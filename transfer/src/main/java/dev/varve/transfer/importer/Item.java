@@ -8,6 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Objects;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -80,6 +81,14 @@ public record Item(
     /** Whether the key ends at a point in time, and not some time after its write. */
     boolean hasDeadline() {
         return ttl != null && ttlStart != null;
+    }
+
+    /** For an item that {@link #hasDeadline}. */
+    Deadlines.Deadline deadline() {
+        return new Deadlines.Deadline(
+                key,
+                Objects.requireNonNull(ttlStart).toEpochMilli()
+                        + Objects.requireNonNull(ttl).toMillis());
     }
 
     /** Returns the time to live for a write that is sent now. */

@@ -3,7 +3,7 @@ package dev.varve.transfer.importer;
 import java.util.Locale;
 
 /**
- * Something that the source has and the target does not get. The import fails unless the user has allowed its kind.
+ * Something that the source has and the target does not get. The command fails unless the user has allowed its kind.
  *
  * @param message names what is missing, in whole sentences
  */
@@ -15,15 +15,21 @@ public record Loss(Kind kind, String message) {
         COLUMNS,
         /** The other databases of a Redis whose address names none. */
         DATABASES,
+        /** Deadlines that a directory or zip file cannot keep, or that a slow target gets late. */
+        DEADLINES,
         /** The keys that a quota of the target evicts. */
         EVICTED,
+        /** Files of Redis that {@code --format} does not select. */
+        FILES,
         /** The libraries of Redis functions. */
         FUNCTIONS,
         /** The leases of etcd. */
         LEASES,
         /** Symbolic links and special files. */
         LINKS,
-        /** Acknowledged entries of a stream, which Redis has kept above the length of a trim. */
+        /** The writes that a followed Redis has lost in a restart, and that a new copy removes from the target. */
+        LOST,
+        /** The effects on streams that Redis does not replicate exactly, such as those of a trim with {@code ACKED}. */
         TRIMMED,
         /** The writes that Redis takes during an import, or at the end of a move. */
         WRITES;

@@ -33,6 +33,7 @@ final class PartSequence {
     private final List<Item> stored = new ArrayList<>();
     private int added;
     private boolean isClosed;
+    private Delays.@Nullable Late late;
 
     /** The revision of the key; null if it does not exist, or if that is not known. */
     private volatile @Nullable String revision;
@@ -88,6 +89,21 @@ final class PartSequence {
 
     private List<Item> whole() {
         return isClosed && stored.size() == added ? List.copyOf(stored) : List.of();
+    }
+
+    /** Notes whether the deadline is late. Each part sets it again. */
+    synchronized void noteLate(Delays.@Nullable Late ofLastPart) {
+        late = ofLastPart;
+    }
+
+    /** Returns a late deadline once, when all parts are stored. An earlier correction would change the revision. */
+    synchronized Delays.@Nullable Late takeLate() {
+        if (!isClosed || stored.size() < added) {
+            return null;
+        }
+        Delays.Late taken = late;
+        late = null;
+        return taken;
     }
 
     /** A part was not stored, so the following ones must not be sent. */

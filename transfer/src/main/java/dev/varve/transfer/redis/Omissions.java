@@ -27,8 +27,6 @@ public final class Omissions {
         FIELD_EXPIRY,
         /** The target cannot let the fields of a hash expire. */
         OLD_TARGET,
-        /** The target has no functions. The key is the name of a library. */
-        LIBRARY,
         /** The address of the target names one database, and the key is in another. */
         OTHER_DATABASE,
         /** A large stream has pending entries that were deleted from it. */
@@ -91,10 +89,6 @@ public final class Omissions {
                         case OLD_TARGET ->
                             "This Redis is too old for fields that expire, so the fields of these hashes stay for ever: "
                                     + keys + " Export to Redis 7.4, Valkey 9 or later.";
-                        case LIBRARY ->
-                            "This Redis is too old for functions, so it lacks "
-                                    + Wording.count(counts.getOrDefault(reason, 0L), "library", "libraries") + such
-                                    + " Export to Redis 7.0 or later.";
                         case OTHER_DATABASE ->
                             "Left out, because they are not in database 0: " + keys
                                     + " To export all databases, remove the number from the address.";
@@ -108,9 +102,16 @@ public final class Omissions {
 
     /** Returns what an import of one database leaves out; null if no other database has keys. */
     public static @Nullable Loss ofOtherDatabases(RedisInfo info) {
-        List<String> others = info.databases().stream()
-                .filter(number -> number != info.address().database() && info.keys(number) > 0)
-                .map(number -> Wording.count(info.keys(number), "key") + " in database " + number)
+        Map<Integer, Long> sizes = new TreeMap<>();
+        info.databases().forEach(number -> sizes.put(number, info.keys(number)));
+        return ofOtherDatabases(sizes, info.address().database());
+    }
+
+    /** @param sizes the number of keys in each database */
+    static @Nullable Loss ofOtherDatabases(Map<Integer, Long> sizes, int imported) {
+        List<String> others = sizes.entrySet().stream()
+                .filter(size -> size.getKey() != imported && size.getValue() > 0)
+                .map(size -> Wording.count(size.getValue(), "key") + " in database " + size.getKey())
                 .toList();
         String message =
                 "Redis also has " + String.join(", ", others) + ". Without --all-databases, they are left out.";

@@ -172,6 +172,11 @@ public final class RedisConnection implements AutoCloseable {
         return receive();
     }
 
+    /** Returns the value of a name in a reply of names and values; null if it has none. */
+    public static @Nullable Object field(List<?> pairs, String name) {
+        return RedisCollection.field(pairs, name);
+    }
+
     static TransferException refused(Refusal refusal) {
         boolean isLogin = refusal.message().startsWith("NOAUTH");
         return new TransferException("Redis answers: " + refusal.message()

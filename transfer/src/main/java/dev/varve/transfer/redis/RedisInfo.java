@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a Redis server says about itself. A user without the right to send {@code INFO} learns only the role and the
@@ -68,6 +69,17 @@ public record RedisInfo(RedisAddress address, Map<String, String> fields) {
     /** Returns how many bytes of commands a replica has received, and not applied. An old Redis does not tell. */
     public long unappliedBytes() {
         return Math.max(0, number("slave_read_repl_offset") - number("slave_repl_offset"));
+    }
+
+    /** Whether the server had this replication id before its promotion, or before its start from a snapshot. */
+    public boolean continues(@Nullable String history) {
+        return history != null && has("master_replid2", history);
+    }
+
+    /** Whether the server is a Redis, and not a Valkey, of at least this version. */
+    public boolean isRedisFrom(int major, int minor) {
+        long ownMinor = wholePart(release().replaceFirst("^[^.]*\\.?", ""));
+        return !isValkey() && (majorVersion() > major || (majorVersion() == major && ownMinor >= minor));
     }
 
     /** Whether the server is a Valkey. That also reports a version of Redis, which stays at 7.2. */

@@ -38,6 +38,11 @@ public final class RedisScope {
         return allDatabases && prefix.length == 0 && match == null;
     }
 
+    /** Returns the mapping of a move that has all these keys, and as few others as possible. */
+    public KeyMapping mapping() {
+        return new KeyMapping(bytes(beginning), allDatabases);
+    }
+
     public boolean contains(byte[] key) {
         byte[] name = key;
         if (RedisKey.isState(key)) {

@@ -1,12 +1,12 @@
 package dev.varve.transfer.redis;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-
 import dev.varve.client.CollectionPart;
 import dev.varve.client.Entry;
 import dev.varve.transfer.Meter;
 import dev.varve.transfer.TransferException;
+import dev.varve.transfer.Wording;
 import dev.varve.transfer.exporter.Sink;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.redis.Omissions.Reason;
 import dev.varve.transfer.redis.RedisTarget.Feature;
 import java.time.Duration;
@@ -171,8 +171,6 @@ public final class RedisSink implements Sink {
         endCollection();
         if (target.has(Feature.FUNCTIONS)) {
             target.load(libraries);
-        } else {
-            libraries.keySet().forEach(name -> omissions.add(Reason.LIBRARY, name.getBytes(ISO_8859_1)));
         }
         target.finish();
     }
@@ -182,7 +180,18 @@ public final class RedisSink implements Sink {
         return target.has(Feature.FUNCTIONS) ? libraries.size() : 0;
     }
 
-    /** Returns what Redis has not got. It is complete after {@link #finish}. */
+    /** Returns the libraries that Redis is too old for. */
+    public List<Loss> losses() {
+        if (libraries.size() == libraries()) {
+            return List.of();
+        }
+        String message = "This Redis is too old for functions, so it lacks "
+                + Wording.count(libraries.size(), "library", "libraries") + ", such as "
+                + RedisFunctions.show(libraries.keySet().iterator().next()) + ". Export to Redis 7.0 or later.";
+        return List.of(new Loss(Loss.Kind.FUNCTIONS, message));
+    }
+
+    /** Returns the keys that Redis has not got. It is complete after {@link #finish}. */
     public Omissions omissions() {
         return omissions;
     }

@@ -30,6 +30,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import javax.net.ssl.SSLHandshakeException;
@@ -59,6 +60,9 @@ public final class RedisSource implements Source {
 
     /** In place of the type of a key that has got another one. */
     private static final String CHANGED = "changed";
+
+    /** Without {@code INFO}, so many databases are tried. */
+    private static final int DATABASES_MAX = 4096;
 
     /** The reply to {@code PTTL} if the key does not exist. */
     static final long NO_KEY = -2;
@@ -160,22 +164,36 @@ public final class RedisSource implements Source {
         }
     }
 
-    /** Returns the further databases with keys. A user who may not send {@code INFO} finds only the usual ones. */
+    /** Returns the further databases with keys. */
     private List<RedisAddress> otherDatabases(RedisAddress node) throws IOException {
         SortedSet<Integer> numbers = new TreeSet<>(info.databases());
-        for (int number = 1; number < Database.COUNT; number++) {
-            if (redis.ask("SELECT", "" + number) instanceof Refusal refusal) {
+        numbers.addAll(sizes(redis, info).keySet());
+        return numbers.tailSet(1).stream().map(node::withDatabase).toList();
+    }
+
+    /**
+     * Asks each database for its number of keys, since {@code INFO} may not tell them. Leaves out the empty ones. A
+     * number that the user may not see is -1.
+     *
+     * @throws TransferException if the user may not select a database
+     */
+    private static Map<Integer, Long> sizes(RedisConnection server, RedisInfo known) throws IOException {
+        Map<Integer, Long> sizes = new TreeMap<>();
+        int count = known.databases().isEmpty() ? DATABASES_MAX : Database.COUNT;
+        for (int number = 0; number < count; number++) {
+            if (server.ask("SELECT", "" + number) instanceof Refusal refusal) {
                 if (refusal.message().startsWith("NOPERM")) {
                     throw RedisConnection.refused(refusal);
                 }
                 break;
             }
-            if (!Long.valueOf(0).equals(redis.ask("DBSIZE"))) {
-                numbers.add(number);
+            long keys = server.ask("DBSIZE") instanceof Long size ? size : -1;
+            if (keys != 0) {
+                sizes.put(number, keys);
             }
         }
-        redis.ask("SELECT", "0");
-        return numbers.tailSet(1).stream().map(node::withDatabase).toList();
+        server.ask("SELECT", "" + known.address().database());
+        return sizes;
     }
 
     /** Connects, or throws a {@link TransferException} that says why it cannot. */
@@ -223,9 +241,9 @@ public final class RedisSource implements Source {
     private void findLosses() throws IOException {
         for (WriteCounts before : List.copyOf(counts.values())) {
             RedisAddress node = before.info().address();
-            if (before.isKnown() && node.equals(info.address())) {
+            if (node.equals(info.address())) {
                 findLosses(redis, before);
-            } else if (before.isKnown()) {
+            } else {
                 try (RedisConnection other = connect(connector, node)) {
                     findLosses(other, before);
                 }
@@ -236,17 +254,43 @@ public final class RedisSource implements Source {
 
     private void findLosses(RedisConnection server, WriteCounts before) throws IOException {
         WriteCounts now = WriteCounts.of(server, before.info().address());
-        if (now.hasWritesSince(before)) {
+        if (!before.isKnown() || !now.isKnown()) {
+            losses.add(new Loss(
+                    Loss.Kind.WRITES,
+                    "Import cannot tell whether " + now.info().address().place() + " has taken writes meanwhile,"
+                            + " since this user gets no count of changes from INFO. Give the user +info."));
+        } else if (now.hasWritesSince(before)) {
             losses.add(
                     new Loss(
                             Loss.Kind.WRITES,
                             now.describeSince(before, "during the import", RedisClients.of(server))
                                     + " Varve may lack these writes. Stop the writers and repeat the import, or use --follow."));
         }
-        Loss databases = allDatabases ? null : Omissions.ofOtherDatabases(now.info());
+        Promotions promotions = new Promotions(connector);
+        promotions.note(before.info());
+        losses.addAll(promotions.find(now.info(), say));
+        Loss databases = allDatabases ? null : ofOtherDatabases(server, now);
         if (databases != null) {
             losses.add(databases);
         }
+    }
+
+    private static @Nullable Loss ofOtherDatabases(RedisConnection server, WriteCounts now) throws IOException {
+        if (now.isKnown()) {
+            return Omissions.ofOtherDatabases(now.info());
+        }
+        try {
+            Map<Integer, Long> sizes = sizes(server, now.info());
+            if (!sizes.containsValue(-1L)) {
+                return Omissions.ofOtherDatabases(sizes, now.info().address().database());
+            }
+        } catch (TransferException e) {
+            // The user may not select them either.
+        }
+        return new Loss(
+                Loss.Kind.DATABASES,
+                "Import cannot tell whether other databases have keys. Give the user +info,"
+                        + " or end the address with the number of its database.");
     }
 
     private void requireAllKeys(RedisInfo now) throws IOException {

@@ -1,0 +1,45 @@
+package dev.varve.transfer.follow;
+
+import dev.varve.commands.collections.HashRows.Deadline;
+import dev.varve.commands.operations.Numbers;
+import dev.varve.storage.io.Environment;
+import dev.varve.transfer.Outage;
+import dev.varve.transfer.importer.Deadlines;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.Objects;
+
+/** Sets deadlines through the target's port for Redis clients. HTTP only takes the time that is left. */
+public record ExactDeadlines(Port.Opener opener, Outage outage) implements Deadlines {
+
+    private static final String SCRIPT = """
+            for i, key in ipairs(KEYS) do
+              redis.call('PEXPIREAT', key, ARGV[i])
+            end
+            """;
+
+    @Override
+    public void set(List<Deadline> deadlines) {
+        try (Port port = new Port(opener, outage)) {
+            long aheadMillis = clockAheadMillis(port);
+            List<byte[]> command = Rewriter.of("EVAL", SCRIPT, deadlines.size());
+            deadlines.forEach(deadline -> command.add(deadline.key()));
+            deadlines.forEach(deadline -> command.add(Numbers.text(deadline.millis() + aheadMillis)));
+            port.call("set a deadline", command);
+        }
+    }
+
+    /** Returns by how much the server's clock is certainly ahead, or behind. So a slow reply shifts no deadline. */
+    private static long clockAheadMillis(Port port) {
+        InstantSource clock = Environment.system().wallClock();
+        long before = clock.millis();
+        if (port.call("tell its time", Rewriter.of("TIME")) instanceof List<?> time
+                && time.getFirst() instanceof byte[] seconds
+                && time.getLast() instanceof byte[] micros) {
+            long millis = Objects.requireNonNull(Numbers.parse(seconds)) * 1000
+                    + Objects.requireNonNull(Numbers.parse(micros)) / 1000;
+            return millis - Math.clamp(millis, before, Math.max(before, clock.millis()));
+        }
+        return 0;
+    }
+}
