@@ -3,6 +3,7 @@ package dev.varve.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.server.RawClient.Answer;
@@ -11,7 +12,6 @@ import dev.varve.storage.StoreOptions;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.lang.reflect.Field;
 import java.net.SocketException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -24,6 +24,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.UnaryOperator;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
@@ -54,9 +56,6 @@ class ShardedFeedsTest {
 
     private static final int LOW = 1;
     private static final int HIGH = 2;
-
-    /** The message that asks for a page of a log. */
-    private static final int PAGE = 105;
 
     private static final Pattern PUT = Pattern.compile("\"key\":\"([^\"]*)\",\"value\":\"([^\"]*)\"");
 
@@ -523,23 +522,59 @@ class ShardedFeedsTest {
     void aSubscriberIsClosedIfTheReplicasConfirmTheirLeaderAndSendNoPages() throws Exception {
         requireShards();
         RedisSocket subscriber = subscriber(cluster.without(HIGH), "SUBSCRIBE k/z");
-        Field handlers = RaftTransport.class.getDeclaredField("handlers");
-        handlers.setAccessible(true);
-        Map<RaftTransport, CallHandler> usual = new HashMap<>();
-        for (String node : cluster.nodesOf(HIGH)) {
-            RaftTransport transport =
-                    Objects.requireNonNull(cluster.host(node).replica(HIGH)).transport();
-            usual.put(transport, (CallHandler) ((Map<?, ?>) handlers.get(transport)).get(PAGE));
-        }
         byte[] refusal = new byte[1 + Long.BYTES + Integer.BYTES];
         refusal[0] = 1;
-        try {
-            usual.keySet().forEach(transport -> transport.handle(PAGE, (_, _, reply) -> reply.answer(refusal)));
-
-            assertThatThrownBy(subscriber::reply).isInstanceOfAny(EOFException.class, SocketException.class);
-        } finally {
-            usual.forEach((transport, handler) -> transport.handle(PAGE, handler));
+        for (String node : cluster.nodesOf(HIGH)) {
+            intercept(node, MessageIds.FEED_PAGE, _ -> (_, _, reply) -> reply.answer(refusal));
         }
+
+        assertThatThrownBy(subscriber::reply).isInstanceOfAny(EOFException.class, SocketException.class);
+    }
+
+    /** Replaces a handler of a node's replica of the high shard, until the test ends. */
+    private void intercept(String node, int message, UnaryOperator<CallHandler> change) {
+        RaftTransport transport =
+                Objects.requireNonNull(cluster.host(node).replica(HIGH)).transport();
+        CallHandler usual = Objects.requireNonNull(transport.ownHandler(message));
+        transport.handle(message, change.apply(usual));
+        clients.add(() -> transport.handle(message, usual));
+    }
+
+    @Test
+    @Order(7)
+    void readersGoOnWithTheNextReplicaWhenTheirsIsFrozen() throws IOException {
+        requireShards();
+        String node = cluster.without(HIGH);
+        WatchClient watch = watch(node, "prefix=z-frozen");
+        position(watch);
+        RedisSocket subscriber = subscriber(node, "SUBSCRIBE z-frozen");
+        RedisSocket worker = blocked(node, "BLPOP z-thawed 0");
+        // The first replica that is asked keeps its connections, and answers neither the readers nor a probe.
+        AtomicReference<@Nullable String> frozen = new AtomicReference<>();
+        for (String holder : cluster.nodesOf(HIGH)) {
+            for (int message : List.of(
+                    MessageIds.FEED_PAGE, MessageIds.FEED_REVISION, MessageIds.FEED_LOOK, MessageIds.SHARD_LEADER)) {
+                intercept(holder, message, usual -> (from, body, reply) -> {
+                    if (from.equals(node) && message == MessageIds.FEED_PAGE) {
+                        frozen.compareAndSet(null, holder);
+                    }
+                    if (!from.equals(node) || !holder.equals(frozen.get())) {
+                        usual.handle(from, body, reply);
+                    }
+                });
+            }
+        }
+        ShardedCluster.until("a replica is frozen", () -> frozen.get() != null);
+
+        RedisSocket client = redis(cluster.leader(HIGH));
+        for (String value : List.of("one", "two")) {
+            call(client, "SET z-frozen " + value);
+            call(client, "PUBLISH z-frozen " + value);
+            assertThat(watch.write()).contains(value);
+            assertThat(subscriber.reply()).endsWith(value);
+        }
+        call(client, "RPUSH z-thawed job");
+        assertThat(worker.reply()).endsWith("job");
     }
 
     @Test

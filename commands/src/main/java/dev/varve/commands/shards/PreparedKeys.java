@@ -181,9 +181,14 @@ public final class PreparedKeys {
      * @return cancels the wait. The caller must run it at its deadline, since a row can stay for any time
      */
     public Runnable await(KeyRange range, Runnable then) {
+        return await(List.of(range), then);
+    }
+
+    /** Like the other method, for the rows that have a key of any of some ranges. */
+    public Runnable await(List<KeyRange> ranges, Runnable then) {
         synchronized (this) {
             List<Row> rows = open.values().stream()
-                    .filter(row -> row.locks.overlaps(range))
+                    .filter(row -> ranges.stream().anyMatch(row.locks::overlaps))
                     .toList();
             if (!rows.isEmpty()) {
                 Waiter waiter = new Waiter(rows, then);

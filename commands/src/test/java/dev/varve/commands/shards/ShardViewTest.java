@@ -121,7 +121,7 @@ class ShardViewTest {
         List<String> served = new ArrayList<>();
         prepare(1, List.of(bytes("n")), List.of());
         prepare(2, List.of(bytes("z")), List.of());
-        var _ = prepared.await(M_TO_P, () -> served.add("waiting"));
+        var _ = prepared.await(List.of(KeyRange.prefix(bytes("a")), M_TO_P), () -> served.add("waiting"));
         prepared.await(M_TO_P, () -> served.add("cancelled")).run();
         var _ = prepared.await(KeyRange.prefix(bytes("a")), () -> served.add("free"));
         prepare(3, List.of(bytes("o")), List.of());

@@ -50,7 +50,7 @@ public final class BodyReader {
     }
 
     /** Returns whether the message goes on. */
-    boolean hasMore() {
+    public boolean hasMore() {
         return in.hasRemaining();
     }
 

@@ -79,7 +79,7 @@ final class LogPage implements LogReader {
         return bytes > FREE_BYTES ? bytes : 0;
     }
 
-    private static byte[] encode(LocalLog log, Interest interest, int bytesMax, LongSupplier ticker) {
+    static byte[] encode(LocalLog log, Interest interest, int bytesMax, LongSupplier ticker) {
         BodyWriter out = new BodyWriter(256);
         Encoder encoder = new Encoder(interest);
         long begin = ticker.getAsLong();

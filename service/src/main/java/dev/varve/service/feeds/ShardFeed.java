@@ -43,8 +43,6 @@ public final class ShardFeed implements AutoCloseable {
     /** It must also have asked so often, since a slow reader asks rarely. */
     private static final int PAGELESS_CALLS_MIN = 3;
 
-    private static final long RETRY_MILLIS = 50;
-
     private final ShardFeeds owner;
     private final ShardLogs logs;
     private final int shard;
@@ -66,7 +64,6 @@ public final class ShardFeed implements AutoCloseable {
     private @Nullable Replica unreadable;
 
     private long readableFrom;
-    private boolean compactedHere;
     private int doubts;
 
     /** The calls in a row that have brought no page, and when the first of them ended. */
@@ -201,7 +198,6 @@ public final class ShardFeed implements AutoCloseable {
         }
         logger.debug("The log of shard {} is read on another node after revision {}", shard, position, failure);
         unreadable = local == null ? logs.replica(shard) : local.replica();
-        compactedHere = failure instanceof CompactedException;
         readableFrom = failure instanceof CompactedException compacted ? compacted.oldest() : position + 1;
         drained = false;
         closeLocal();
@@ -270,17 +266,18 @@ public final class ShardFeed implements AutoCloseable {
     @SuppressWarnings("ReferenceEquality") // An interest that grows is replaced.
     private @Nullable LogPage page() {
         PageCall present = call;
-        return present == null || !present.hasEnded() || present.interest != owner.interest() ? null : present.page();
+        return present == null || !present.hasEnded() || present.request.interest() != owner.interest()
+                ? null
+                : present.page();
     }
 
     /** Takes the end of a call without a page. Throws if further calls are of no use. */
-    void requireLog(ReplicaCalls.@Nullable Result failure) {
+    void requireLog(@Nullable Refusal failure) {
         if (failure == null) {
             return;
         }
-        long oldest =
-                Math.min(failure.oldest(), compactedHere && position < readableFrom ? readableFrom : Long.MAX_VALUE);
-        if (oldest != Long.MAX_VALUE && (failure.allCompacted() || ++doubts > DOUBTS_MAX)) {
+        long oldest = failure.oldest;
+        if (oldest != Long.MAX_VALUE && (failure.isCompacted || ++doubts > DOUBTS_MAX)) {
             throw ServiceException.compacted(
                     "no replica of shard " + shard + " has the changes after revision " + position
                             + " in its log; the oldest possible position is " + oldest,
@@ -362,7 +359,7 @@ public final class ShardFeed implements AutoCloseable {
             local.replica()
                     .awaitRevision(
                             local.hasMore() ? 0 : end + 1,
-                            logs.nanos() + ReplicaCalls.WAIT_NANOS_MAX,
+                            logs.peers().in(FeedRpc.WAIT_MILLIS_MAX).nanos(),
                             failure -> wakeAfter(failure, woken));
         } else if (call != null) {
             if (call.hasEnded()) {
@@ -373,7 +370,9 @@ public final class ShardFeed implements AutoCloseable {
             logs.revisions(shard).await(end, beginWait());
         } else {
             int bytesMax = Math.max(owner.pageBytes(), neededBytes);
-            call = new PageCall(logs, owner.tenant, this, owner.interest(), bytesMax, owner.wake);
+            PageCall.Request request =
+                    new PageCall.Request(owner.tenant, position, part, bytesMax, keys, owner.interest());
+            call = new PageCall(logs, shard, request, owner.wake);
         }
     }
 
@@ -392,7 +391,7 @@ public final class ShardFeed implements AutoCloseable {
         if (failure == null) {
             woken.run();
         } else {
-            logs.later(woken, RETRY_MILLIS);
+            logs.later(woken, ShardLogs.RETRY_MILLIS);
         }
     }
 

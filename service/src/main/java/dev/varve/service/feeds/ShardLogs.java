@@ -3,10 +3,12 @@ package dev.varve.service.feeds;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Outage;
 import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.rpc.Peers;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
 import dev.varve.sharding.Shards;
@@ -16,9 +18,14 @@ import dev.varve.storage.StoreException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,13 +34,21 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ShardLogs {
 
-    private static final long RETRY_MILLIS = 20;
+    /** The pause after a question that no replica has answered. */
+    static final long RETRY_MILLIS = 50;
+
+    /** The pause before shards are confirmed whose split this node has just learned. */
+    private static final long LEARN_MILLIS = 20;
+
+    private static final long SWEEP_MILLIS = 100;
+
+    /** A question takes at least so much of the budget, so the budget also limits their number. */
+    private static final int QUESTION_BYTES = 64 << 10;
 
     private final ServedStore served;
     private final ReadPool pool;
     private final @Nullable ShardHost host;
     private final Shards shards;
-    private final ReplicaCalls calls;
     private final Map<Integer, ShardRevisions> revisions = new ConcurrentHashMap<>();
 
     /** The newest lineage of each shard that was read on this node. It holds for all replicas. */
@@ -42,6 +57,10 @@ public final class ShardLogs {
     /** The large records that are being read for other nodes. Each is in memory several times meanwhile. */
     final FairBudget largeRecords = new FairBudget(16 << 20, 4 << 20);
 
+    /** The questions of clients, and the answers that they have not read yet. */
+    private final FairBudget underWay = new FairBudget(16 << 20, 4 << 20);
+
+    private final AtomicBoolean sweeps = new AtomicBoolean();
     private volatile boolean sharded;
 
     /** A revision of a shard that has all writes which were answered before some moment, and its keys then. */
@@ -53,9 +72,10 @@ public final class ShardLogs {
         this.pool = pool;
         this.host = served.shards();
         this.shards = Shards.of(served);
-        this.calls = new ReplicaCalls(this, shards);
-        calls.handle(ReplicaCalls.PAGE, (replica, in, reply) -> PageCall.answer(this, replica, in, reply));
-        calls.handle(ReplicaCalls.REVISION, (replica, in, reply) -> ShardRevisions.answer(this, replica, in, reply));
+        if (host != null) {
+            PageCall.PAGE.serve(host, (replica, request) -> PageCall.answer(this, replica, request));
+            ShardRevisions.REVISION.serve(host, (replica, after) -> ShardRevisions.answer(this, replica, after));
+        }
     }
 
     public ServedStore served() {
@@ -66,8 +86,8 @@ public final class ShardLogs {
         return pool;
     }
 
-    public ReplicaCalls calls() {
-        return calls;
+    public Peers peers() {
+        return shards.host().peers();
     }
 
     public long nanos() {
@@ -144,6 +164,40 @@ public final class ShardLogs {
         shards.calls().later(task, millis);
     }
 
+    /**
+     * Starts a task that asks replicas, once the tenant has its share of the memory for questions and answers. The task
+     * holds that memory. A failure is reported after a pause, so that the caller may ask again at once.
+     */
+    public <T> CompletableFuture<T> start(Tenant tenant, long bytes, Supplier<T> task) {
+        long amount = Math.clamp(bytes, QUESTION_BYTES, underWay.capacity());
+        CompletableFuture<T> result = new CompletableFuture<>();
+        var _ = underWay.await(tenant, amount, () -> {
+            var _ = peers().tasks().start(tenant, task).whenComplete((value, failure) -> {
+                if (failure == null) {
+                    underWay.release(tenant, amount);
+                    result.complete(value);
+                } else { // A long queue of tasks that cannot start must not be served by recursion.
+                    later(() -> underWay.release(tenant, amount), 0);
+                    later(() -> result.completeExceptionally(failure), RETRY_MILLIS);
+                }
+            });
+        });
+        return result;
+    }
+
+    /** Runs a read that may wait for the disk. It passes its result on, or throws. */
+    public <T> CompletableFuture<T> onPool(Tenant tenant, Consumer<Consumer<T>> read) {
+        CompletableFuture<T> result = new CompletableFuture<>();
+        boolean begun = pool.begin(tenant, () -> {
+            try {
+                read.accept(result::complete);
+            } catch (RuntimeException | Error e) { // Such as a lack of memory. The call must end all the same.
+                result.completeExceptionally(e);
+            }
+        });
+        return begun ? result : CompletableFuture.failedFuture(new Refusal());
+    }
+
     ShardRevisions revisions(int shard) {
         return revisions.computeIfAbsent(shard, id -> new ShardRevisions(this, shards.calls(), id));
     }
@@ -163,30 +217,45 @@ public final class ShardLogs {
             List<KeyRange> keys, long deadlineNanos, BiConsumer<List<Confirmed>, @Nullable ServiceException> then) {
         Map<Integer, Descriptor> asked = new TreeMap<>();
         keys.forEach(range -> shardsIn(range).forEach(shard -> asked.put(shard.id(), shard)));
-        List<Confirmed> found = new ArrayList<>();
-        List<Integer> silent = new ArrayList<>();
-        for (int shard : asked.keySet()) {
-            revisions(shard).confirm(deadlineNanos, confirmed -> {
-                synchronized (found) {
-                    var _ = confirmed == null ? silent.add(shard) : found.add(confirmed);
-                    if (found.size() + silent.size() < asked.size()) {
-                        return;
+        Map<Integer, CompletableFuture<@Nullable Confirmed>> rounds = new TreeMap<>();
+        asked.keySet().forEach(shard -> rounds.put(shard, revisions(shard).confirm(deadlineNanos)));
+        sweepSoon();
+        var _ = CompletableFuture.allOf(rounds.values().toArray(CompletableFuture<?>[]::new))
+                .thenRun(() -> {
+                    List<Confirmed> found = new ArrayList<>();
+                    for (Descriptor shard : asked.values()) {
+                        Confirmed now =
+                                Objects.requireNonNull(rounds.get(shard.id())).join();
+                        if (now != null && now.shard.version() <= shard.version()) {
+                            found.add(now);
+                        } else if (now != null && nanos() - deadlineNanos < 0) {
+                            learn(now.shard);
+                        } else {
+                            then.accept(List.of(), noLeader(shard.id()));
+                            return;
+                        }
                     }
-                }
-                List<Descriptor> split = found.stream()
-                        .map(Confirmed::shard)
-                        .filter(now -> now.version()
-                                > asked.getOrDefault(now.id(), now).version())
-                        .toList();
-                split.forEach(this::learn);
-                if (silent.isEmpty() && split.isEmpty()) {
-                    then.accept(found, null);
-                } else if (silent.isEmpty() && nanos() - deadlineNanos < 0) {
-                    later(() -> confirm(keys, deadlineNanos, then), RETRY_MILLIS);
-                } else {
-                    then.accept(List.of(), noLeader(silent.isEmpty() ? shard : silent.getFirst()));
-                }
-            });
+                    if (found.size() == asked.size()) {
+                        then.accept(found, null);
+                    } else {
+                        later(() -> confirm(keys, deadlineNanos, then), LEARN_MILLIS);
+                    }
+                });
+    }
+
+    /** One timer ends the late confirmations of all shards. */
+    private void sweepSoon() {
+        if (!sweeps.getAndSet(true)) {
+            later(this::sweep, SWEEP_MILLIS);
+        }
+    }
+
+    private void sweep() {
+        sweeps.set(false);
+        for (ShardRevisions shard : revisions.values()) {
+            if (shard.expire(nanos())) {
+                sweepSoon();
+            }
         }
     }
 

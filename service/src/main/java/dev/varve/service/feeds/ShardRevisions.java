@@ -6,13 +6,24 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardReplica;
-import dev.varve.storage.StoreException;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Empty;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Tasks;
+import dev.varve.service.feeds.ShardLogs.Confirmed;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Consumer;
+import java.util.Objects;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,40 +32,42 @@ import org.jspecify.annotations.Nullable;
  */
 final class ShardRevisions {
 
+    /** Asks for the revision of a replica once that has passed another one, or after a second. */
+    static final FeedRpc<Long, Confirmed> REVISION = FeedRpc.of(
+            MessageIds.FEED_REVISION,
+            Codec.ofFields(BodyWriter::i64, BodyReader::i64),
+            Codec.ofFields(
+                    (out, now) -> out.i64(now.revision()).longBytes(now.shard().encode()),
+                    in -> new Confirmed(in.i64(), Descriptor.decode(in.longBytes()))));
+
+    /** Stands for a revision in a question that asks for a ReadIndex round. */
+    static final long CURRENT = -1;
+
     /** A node raises a shard at most 20 times a second. */
     private static final long RAISE_MILLIS = 50;
 
-    private static final long SWEEP_MILLIS = 100;
-
     /** The pause for a reader that has read a replica which is behind the one that is asked now. */
     private static final long BEHIND_MILLIS = 5;
-
-    /** Stands for a revision in a question that asks for a ReadIndex round. */
-    private static final long CURRENT = -1;
 
     private final ShardLogs logs;
     private final ShardCalls leaders;
     private final int shard;
 
-    private record Asker(long deadlineNanos, Consumer<ShardLogs.@Nullable Confirmed> then) {}
+    /** The node whose replica has answered last, or null. */
+    volatile @Nullable String lastNode;
 
+    private record Asker(long deadlineNanos, CompletableFuture<@Nullable Confirmed> answer) {}
+
+    private final Queue<Asker> askers = new ConcurrentLinkedQueue<>();
+    private final AtomicBoolean confirming = new AtomicBoolean();
+    private final AtomicBoolean raising = new AtomicBoolean();
+
+    /** Ends when a replica has passed {@link #awaited}. */
     @GuardedBy("this")
-    private List<Runnable> waiting = new ArrayList<>();
+    private CompletableFuture<?> written = CompletableFuture.completedFuture(Empty.EMPTY);
 
-    /** The revision that the question under way waits to be exceeded. */
     @GuardedBy("this")
     private long awaited;
-
-    /** The callers that the current round serves; null if there is no round. */
-    @GuardedBy("this")
-    private @Nullable List<Asker> asked;
-
-    /** The callers that arrived after that round began. */
-    @GuardedBy("this")
-    private List<Asker> next = new ArrayList<>();
-
-    @GuardedBy("this")
-    private boolean sweeps;
 
     /** The floor of the next raise, or 0. */
     @GuardedBy("this")
@@ -64,169 +77,121 @@ final class ShardRevisions {
     @GuardedBy("this")
     private long raised;
 
-    /** Whether a raise is under way, or has just been. */
-    @GuardedBy("this")
-    private boolean raising;
-
     ShardRevisions(ShardLogs logs, ShardCalls leaders, int shard) {
         this.logs = logs;
         this.leaders = leaders;
         this.shard = shard;
     }
 
-    private static byte[] question(long revision) {
-        return new BodyWriter(Long.BYTES).i64(revision).bytes();
-    }
-
-    /** Answers the question of a node, which may be this one. */
-    static void answer(ShardLogs logs, ShardReplica replica, BodyReader in, ReplicaCalls.Reply reply) {
-        long after = in.i64();
-        long deadlineNanos = logs.nanos() + ReplicaCalls.WAIT_NANOS_MAX;
-        Consumer<@Nullable StoreException> then = failure -> logs.later(
-                () -> reply.guard(() -> {
-                    if (failure != null && (after == CURRENT || !replica.isServing())) {
-                        throw failure;
-                    }
-                    BodyWriter out = new BodyWriter(256).i64(replica.store().revision());
-                    reply.answer(out.longBytes(replica.shardView().descriptor().encode())
-                            .bytes());
-                }),
-                0);
+    /** Answers a node, which may be this one. It leaves the thread that applies entries, whose users may be old. */
+    static CompletableFuture<Confirmed> answer(ShardLogs logs, ShardReplica replica, long after) {
         if (!replica.isServing()) {
-            reply.refuse();
-        } else if (after == CURRENT) {
-            replica.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, then);
-        } else {
-            replica.awaitRevision(after + 1, deadlineNanos, then);
+            throw new Refusal();
         }
+        long deadlineNanos = logs.peers().in(FeedRpc.WAIT_MILLIS_MAX).nanos();
+        CompletableFuture<Empty> reached = after == CURRENT
+                ? Tasks.future(done -> replica.awaitCurrent(Consistency.LINEARIZABLE, deadlineNanos, done))
+                : Tasks.future(done -> replica.awaitRevision(after + 1, deadlineNanos, done));
+        return reached.handleAsync(
+                (_, failure) -> {
+                    if (failure != null && (after == CURRENT || !replica.isServing())) {
+                        throw new Refusal();
+                    }
+                    return new Confirmed(
+                            replica.store().revision(), replica.shardView().descriptor());
+                },
+                step -> logs.later(step, 0));
     }
 
-    // ---- Waiting for a write ----
-
-    /** Runs a task when a replica on another node has passed a revision, or after about a second. */
-    void await(long after, Runnable then) {
-        synchronized (this) {
-            if (!waiting.isEmpty() && after < awaited) {
-                logs.later(then, BEHIND_MILLIS);
-                return;
-            }
-            waiting.add(then);
-            if (waiting.size() > 1) {
-                return;
-            }
+    /** Runs a task when a replica has passed a revision, and within some seconds anyway. */
+    synchronized void await(long after, Runnable then) {
+        if (written.isDone()) {
+            Peers peers = logs.peers();
+            String node = Objects.requireNonNullElse(lastNode, peers.node());
             awaited = after;
+            written = peers.send(node, shard, REVISION.rpc(), after, Tenant.SYSTEM, peers.in(FeedRpc.TIMEOUT_MILLIS));
+        } else if (after < awaited) {
+            logs.later(then, BEHIND_MILLIS);
+            return;
         }
-        logs.calls()
-                .askOthers(
-                        shard,
-                        ReplicaCalls.REVISION,
-                        question(after),
-                        0,
-                        result -> takeWaiting().forEach(Runnable::run));
+        var _ = written.thenRun(then).exceptionally(_ -> {
+            logs.later(then, ShardLogs.RETRY_MILLIS);
+            return null;
+        });
     }
 
-    private synchronized List<Runnable> takeWaiting() {
-        List<Runnable> taken = waiting;
-        waiting = new ArrayList<>();
-        return taken;
+    /** Finds a revision with all writes that were answered before this call. {@link #expire} gives null instead. */
+    CompletableFuture<@Nullable Confirmed> confirm(long deadlineNanos) {
+        Asker asker = new Asker(deadlineNanos, new CompletableFuture<>());
+        askers.add(asker);
+        repeat(confirming, () -> !askers.isEmpty(), this::confirmOnce);
+        return asker.answer;
     }
 
-    // ---- Confirming ----
-
-    /** Finds a revision with all writes that were answered before this call. The task gets null at the deadline. */
-    void confirm(long deadlineNanos, Consumer<ShardLogs.@Nullable Confirmed> then) {
-        synchronized (this) {
-            next.add(new Asker(deadlineNanos, then));
-            if (!sweeps) {
-                sweeps = true;
-                logs.later(this::sweep, SWEEP_MILLIS);
-            }
-        }
-        askIfDue();
+    private void confirmOnce() {
+        List<Asker> earlier = new ArrayList<>(askers); // Later ones need a round that begins after their call.
+        Confirmed confirmed = REVISION.ask(logs, shard, CURRENT, 0);
+        earlier.forEach(asker -> asker.answer.complete(confirmed));
+        askers.removeIf(asker -> asker.answer.isDone());
     }
 
-    private void askIfDue() {
-        synchronized (this) {
-            if (asked != null || next.isEmpty()) {
-                return;
-            }
-            asked = next;
-            next = new ArrayList<>();
-        }
-        logs.calls().ask(shard, ReplicaCalls.REVISION, question(CURRENT), result -> confirmed(result.answer()));
+    /** Ends the confirmations whose deadline has passed. Returns whether others wait. */
+    boolean expire(long nowNanos) {
+        askers.removeIf(asker -> nowNanos - asker.deadlineNanos >= 0 && asker.answer.complete(null));
+        return !askers.isEmpty();
     }
-
-    private void confirmed(byte @Nullable [] answer) {
-        List<Asker> served;
-        synchronized (this) {
-            served = asked == null ? List.of() : asked;
-            asked = null;
-            if (answer == null) {
-                next.addAll(0, served);
-            }
-        }
-        askIfDue();
-        if (answer != null) {
-            BodyReader in = new BodyReader(answer);
-            ShardLogs.Confirmed confirmed = new ShardLogs.Confirmed(in.i64(), Descriptor.decode(in.longBytes()));
-            served.forEach(asker -> asker.then.accept(confirmed));
-        }
-    }
-
-    private void sweep() {
-        long now = logs.nanos();
-        List<Asker> late = new ArrayList<>();
-        synchronized (this) {
-            next.removeIf(asker -> now - asker.deadlineNanos >= 0 && late.add(asker));
-            if (asked != null) {
-                asked.removeIf(asker -> now - asker.deadlineNanos >= 0 && late.add(asker));
-            }
-            sweeps = asked != null || !next.isEmpty();
-            if (sweeps) {
-                logs.later(this::sweep, SWEEP_MILLIS);
-            }
-        }
-        late.forEach(asker -> asker.then.accept(null));
-    }
-
-    // ---- Raising ----
 
     /**
      * Asks the leader to lift the revision. That may fail, so the caller repeats this while it needs the revision.
      *
      * @param always whether to ask even if the shard has the revision, since a raise also advances the settled revision
      */
-    void raise(long revision, boolean always) {
-        synchronized (this) {
-            if (revision <= raised && !always) {
-                return;
-            }
+    synchronized void raise(long revision, boolean always) {
+        if (revision > raised || always) {
             floor = Math.max(floor, revision);
-            if (raising) {
-                return;
-            }
-            raising = true;
+            repeat(raising, this::hasFloor, this::raiseOnce);
         }
-        sendRaise();
     }
 
-    private void sendRaise() {
-        long sent;
+    private synchronized boolean hasFloor() {
+        return floor > 0;
+    }
+
+    private void raiseOnce() {
+        ShardRequest raise;
         synchronized (this) {
-            sent = floor;
+            raise = new ShardRequest.Raise(floor);
             floor = 0;
-            raising = sent > 0;
         }
-        if (sent > 0) {
-            leaders.call(shard, new ShardRequest.Raise(sent), this::afterRaise);
+        CompletableFuture<ShardReply> reply = new CompletableFuture<>();
+        leaders.call(shard, raise, reply::complete);
+        if (Tasks.join(reply) instanceof ShardReply.Done done) {
+            synchronized (this) {
+                raised = Math.max(raised, done.revision());
+                floor = floor <= raised ? 0 : floor;
+            }
         }
+        logs.peers().in(RAISE_MILLIS).sleep(RAISE_MILLIS);
     }
 
-    private synchronized void afterRaise(ShardReply reply) {
-        if (reply instanceof ShardReply.Done done) {
-            raised = Math.max(raised, done.revision());
-            floor = floor <= raised ? 0 : floor;
+    /** Repeats a step on a task while it is due, unless such a task runs. A pause follows each failure. */
+    private void repeat(AtomicBoolean running, BooleanSupplier isDue, Runnable step) {
+        if (!isDue.getAsBoolean() || running.getAndSet(true)) {
+            return;
         }
-        logs.later(this::sendRaise, RAISE_MILLIS);
+        Runnable again = () -> {
+            running.set(false);
+            repeat(running, isDue, step);
+        };
+        CompletableFuture<Empty> task = logs.peers().tasks().start(() -> {
+            while (isDue.getAsBoolean()) {
+                step.run();
+            }
+            return Empty.EMPTY;
+        });
+        var _ = task.thenRun(again).exceptionally(_ -> {
+            logs.later(again, ShardLogs.RETRY_MILLIS);
+            return null;
+        });
     }
 }

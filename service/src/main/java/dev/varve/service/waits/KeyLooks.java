@@ -1,5 +1,7 @@
 package dev.varve.service.waits;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.shards.Descriptor;
@@ -10,11 +12,17 @@ import dev.varve.redis.Demand;
 import dev.varve.redis.RedisCommands;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.Replica;
+import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Empty;
+import dev.varve.replication.rpc.Tasks;
 import dev.varve.service.LocalKeys;
 import dev.varve.service.ServiceException;
-import dev.varve.service.feeds.ReplicaCalls;
+import dev.varve.service.feeds.FeedRpc;
+import dev.varve.service.feeds.Refusal;
 import dev.varve.service.feeds.ShardLogs;
 import dev.varve.storage.KeyRange;
 import java.nio.ByteBuffer;
@@ -22,11 +30,9 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
 import java.util.List;
-import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,6 +41,11 @@ import org.jspecify.annotations.Nullable;
  * follower's thread, and by the handler of these questions.
  */
 final class KeyLooks {
+
+    static final FeedRpc<Question, Sight> LOOK = FeedRpc.of(
+            MessageIds.FEED_LOOK,
+            Codec.ofFields(Question::write, Question::read),
+            Codec.ofFields(Sight::write, Sight::read));
 
     private static final int NO_TYPE = 0xff;
     private static final byte[] NO_KEY = {};
@@ -51,11 +62,21 @@ final class KeyLooks {
      * @param type that of the key, if one was asked for and exists
      * @param elements its {@link Demand#elements}
      * @param ready the indexes of the commands that must be tried
+     * @param begun the commands with ids in place of {@code $}, after a first look
      */
-    record Sight(@Nullable KeyType type, long elements, BitSet ready) {
+    record Sight(@Nullable KeyType type, long elements, BitSet ready, List<Arguments> begun) {
 
         boolean isReady(int index) {
             return ready.get(index);
+        }
+
+        private static BodyWriter write(BodyWriter out, Sight sight) {
+            out.u8(sight.type == null ? NO_TYPE : sight.type.number()).i64(sight.elements);
+            return writeAll(out.longBytes(sight.ready.toByteArray()), sight.begun);
+        }
+
+        private static Sight read(BodyReader in) {
+            return new Sight(KeyType.of(in.u8()), in.i64(), BitSet.valueOf(in.longBytes()), readAll(in));
         }
     }
 
@@ -69,10 +90,35 @@ final class KeyLooks {
      * @param first whether the commands {@linkplain Demand#begin begin} with this look
      */
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
-    private record Question(Tenant tenant, long revision, byte[] key, List<Demand> demands, boolean first) {
+    record Question(Tenant tenant, long revision, byte[] key, boolean first, List<Demand> demands) {
 
         List<byte[]> keys() {
             return demands.stream().flatMap(demand -> demand.keys().stream()).toList();
+        }
+
+        List<Arguments> commands() {
+            return demands.stream().map(Demand::arguments).toList();
+        }
+
+        private static BodyWriter write(BodyWriter out, Question question) {
+            out.text(question.tenant.user()).i64(question.tenant.connection());
+            out.i64(question.revision).longBytes(question.key).u8(question.first ? 1 : 0);
+            return writeAll(out.i32(question.demands.size()), question.commands());
+        }
+
+        private static Question read(BodyReader in) {
+            Question head =
+                    new Question(new Tenant(in.text(), in.i64()), in.i64(), in.longBytes(), in.u8() != 0, List.of());
+            var _ = in.i32(); // The commands end the message.
+            return head.about(readAll(in));
+        }
+
+        /** Returns this question with new demands, which another thread may begin. */
+        private Question about(List<Arguments> commands) {
+            List<Demand> own = commands.stream()
+                    .map(each -> requireNonNull(Demand.of(requireNonNull(RedisCommands.find(each.bytes(0))), each)))
+                    .toList();
+            return new Question(tenant, revision, key, first, own);
         }
     }
 
@@ -84,22 +130,26 @@ final class KeyLooks {
         this.logs = logs;
         this.keys = keys;
         this.follower = follower;
-        logs.calls().handle(ReplicaCalls.LOOK, this::answer);
+        ShardHost host = logs.served().shards();
+        if (host != null) {
+            LOOK.serve(
+                    host, (replica, asked) -> host.peers().tasks().start(asked.tenant, () -> answer(replica, asked)));
+        }
     }
 
     /** Looks at a key, and whether some commands are {@linkplain Demand#isReady ready}. */
     void atKey(Place place, Tenant tenant, byte[] key, List<Demand> demands, Outcome outcome) {
-        look(place, new Question(tenant, place.revision, key, demands, false), outcome);
+        look(place, new Question(tenant, place.revision, key, false, demands), outcome);
     }
 
     /** Looks whether a command must be tried, in each place of its keys. That is the command with the index 0. */
     void atDemand(Collection<Place> places, Tenant tenant, Demand demand, boolean first, Outcome outcome) {
         Outcome all = places.size() == 1 ? outcome : new Joint(places.size(), outcome);
         for (Place place : places) {
-            Demand part = demand.within(place.keys);
-            look(place, new Question(tenant, place.revision, NO_KEY, List.of(part), first), (sight, failure) -> {
+            List<Demand> part = List.of(demand.within(place.keys));
+            look(place, new Question(tenant, place.revision, NO_KEY, first, part), (sight, failure) -> {
                 if (sight != null && first) {
-                    demand.resolve(place.keys, part.arguments());
+                    demand.resolve(place.keys, sight.begun.getFirst());
                 }
                 all.ended(sight, failure);
             });
@@ -129,7 +179,7 @@ final class KeyLooks {
                 ready.or(sight.ready);
             }
             if (--open == 0) {
-                outcome.ended(incomplete ? null : new Sight(null, 0, ready), failed);
+                outcome.ended(incomplete ? null : new Sight(null, 0, ready, List.of()), failed);
             }
         }
     }
@@ -164,7 +214,7 @@ final class KeyLooks {
                 && prepared(replica, question).isEmpty();
     }
 
-    private static List<byte[]> prepared(ShardReplica replica, Question question) {
+    private static List<KeyRange> prepared(ShardReplica replica, Question question) {
         if (question.key.length > 0) {
             return List.of();
         }
@@ -172,6 +222,7 @@ final class KeyLooks {
         long before = replica.store().revision();
         return question.keys().stream()
                 .filter(key -> prepared.mayHave(key, before))
+                .map(key -> KeyRange.closed(key, key))
                 .toList();
     }
 
@@ -194,114 +245,55 @@ final class KeyLooks {
             Demand demand = question.demands.get(i);
             ready.set(i, question.first ? demand.begin(view) : demand.isReady(view));
         }
+        List<Arguments> begun = question.first ? question.commands() : List.of();
         return question.key.length == 0
-                ? new Sight(null, 0, ready)
-                : new Sight(view.type(question.key), Demand.elements(view, question.key), ready);
+                ? new Sight(null, 0, ready, begun)
+                : new Sight(view.type(question.key), Demand.elements(view, question.key), ready, begun);
     }
 
     // ---- Asking a replica that may have to wait ----
 
     private void ask(Place place, Question question, Outcome outcome) {
-        BodyWriter out = new BodyWriter(256).text(question.tenant.user()).i64(question.tenant.connection());
-        out.i64(question.revision).longBytes(question.key).u8(question.first ? 1 : 0);
-        out.i32(question.demands.size());
-        question.demands.forEach(demand -> write(out, demand.arguments()));
-        byte[] body = out.bytes();
-        ReplicaCalls calls = logs.calls();
-        calls.reserve(
-                question.tenant,
-                2L * body.length,
-                memory -> calls.ask(place.shard, ReplicaCalls.LOOK, body, result -> {
-                    memory.run();
-                    byte[] answer = result.answer();
-                    follower.execute(() -> outcome.ended(answer == null ? null : decode(answer, question), null));
-                }));
+        Question sent = question.about(question.commands());
+        int bytes = sent.key.length
+                + sent.commands().stream().mapToInt(Arguments::encodedBytes).sum();
+        var _ = logs.start(sent.tenant, 2L * bytes, () -> LOOK.ask(logs, place.shard, sent, bytes))
+                .whenComplete((sight, _) -> follower.execute(() -> outcome.ended(sight, null)));
     }
 
-    private static void write(BodyWriter out, Arguments arguments) {
-        ByteBuffer encoded = ByteBuffer.allocate(arguments.encodedBytes());
-        arguments.encode(encoded);
-        out.longBytes(encoded.array());
-    }
-
-    private static Sight decode(byte[] answer, Question question) {
-        BodyReader in = new BodyReader(answer);
-        Sight sight = new Sight(KeyType.of(in.u8()), in.i64(), BitSet.valueOf(in.longBytes()));
-        if (question.first) {
-            question.demands.forEach(demand -> demand.resolve(KeyRange.all(), Arguments.decode(in.longSlice())));
-        }
-        return sight;
-    }
-
-    private void answer(ShardReplica replica, BodyReader in, ReplicaCalls.Reply reply) {
-        Tenant tenant = new Tenant(in.text(), in.i64());
-        long revision = in.i64();
-        byte[] key = in.longBytes();
-        boolean first = in.u8() != 0;
-        List<Demand> demands = new ArrayList<>();
-        for (int left = in.i32(); left > 0; left--) {
-            Arguments arguments = Arguments.decode(in.longSlice());
-            demands.add(Objects.requireNonNull(
-                    Demand.of(Objects.requireNonNull(RedisCommands.find(arguments.bytes(0))), arguments)));
-        }
-        Question question = new Question(tenant, revision, key, demands, first);
+    /** Reads once the replica has the revision, and the writes are finished that have prepared a key by then. */
+    private Sight answer(ShardReplica replica, Question question) {
         if (!replica.isServing()) {
-            reply.refuse();
-            return;
+            throw new Refusal();
         }
-        replica.awaitRevision(revision, logs.nanos() + ReplicaCalls.WAIT_NANOS_MAX / 2, failure -> {
-            if (failure == null) {
-                onPool(question, reply, () -> awaitPrepared(replica, question, reply));
-            } else {
-                reply.refuse();
-            }
-        });
+        long deadlineNanos = logs.peers().in(FeedRpc.WAIT_MILLIS_MAX / 2).nanos();
+        Tasks.await(done -> replica.awaitRevision(question.revision, deadlineNanos, done));
+        CompletableFuture<Empty> finished = new CompletableFuture<>();
+        Runnable cancel =
+                replica.shardView().prepared().await(prepared(replica, question), () -> finished.complete(Empty.EMPTY));
+        if (!logs.peers().in(FeedRpc.WAIT_MILLIS_MAX).await(finished)) {
+            cancel.run();
+            throw new Refusal();
+        }
+        return Tasks.join(logs.<Sight>onPool(question.tenant, result -> {
+            result.accept(Optional.ofNullable(read(replica, question)).orElseThrow(Refusal::new));
+        }));
     }
 
-    private void onPool(Question question, ReplicaCalls.Reply reply, Runnable step) {
-        if (!logs.pool().begin(question.tenant, () -> reply.guard(step))) {
-            reply.refuse();
+    private static BodyWriter writeAll(BodyWriter out, List<Arguments> commands) {
+        for (Arguments command : commands) {
+            ByteBuffer encoded = ByteBuffer.allocate(command.encodedBytes());
+            command.encode(encoded);
+            out.longBytes(encoded.array());
         }
+        return out;
     }
 
-    /** Answers when the writes are finished that have prepared a key by now. */
-    private void awaitPrepared(ShardReplica replica, Question question, ReplicaCalls.Reply reply) {
-        List<byte[]> prepared = prepared(replica, question);
-        if (prepared.isEmpty()) {
-            answer(replica, question, reply);
-            return;
+    private static List<Arguments> readAll(BodyReader in) {
+        List<Arguments> commands = new ArrayList<>();
+        while (in.hasMore()) {
+            commands.add(Arguments.decode(in.longSlice()));
         }
-        AtomicInteger open = new AtomicInteger(prepared.size());
-        AtomicBoolean ended = new AtomicBoolean();
-        Runnable finished = () -> {
-            if (open.decrementAndGet() == 0 && !ended.getAndSet(true)) {
-                onPool(question, reply, () -> answer(replica, question, reply));
-            }
-        };
-        List<Runnable> waits = prepared.stream()
-                .map(key -> replica.shardView().prepared().await(KeyRange.closed(key, key), finished))
-                .toList();
-        logs.later(
-                () -> {
-                    if (!ended.getAndSet(true)) {
-                        waits.forEach(Runnable::run);
-                        reply.refuse();
-                    }
-                },
-                TimeUnit.NANOSECONDS.toMillis(ReplicaCalls.WAIT_NANOS_MAX));
-    }
-
-    private void answer(ShardReplica replica, Question question, ReplicaCalls.Reply reply) {
-        Sight sight = read(replica, question);
-        if (sight == null) {
-            reply.refuse();
-            return;
-        }
-        BodyWriter out = new BodyWriter(64).u8(sight.type == null ? NO_TYPE : sight.type.number());
-        out.i64(sight.elements).longBytes(sight.ready.toByteArray());
-        if (question.first) {
-            question.demands.forEach(demand -> write(out, demand.arguments()));
-        }
-        reply.answer(out.bytes());
+        return commands;
     }
 }

@@ -31,7 +31,7 @@ class ShardFeedTest {
 
     private void refuseAfter(int pauseSeconds) {
         seconds += pauseSeconds;
-        feed.requireLog(new ReplicaCalls.Result(null, Long.MAX_VALUE, false));
+        feed.requireLog(new Refusal());
     }
 
     @Test
