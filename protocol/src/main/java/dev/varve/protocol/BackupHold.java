@@ -13,6 +13,7 @@ import java.util.List;
  * @param wallMicros the node's wall clock after the checkpoint was made, in microseconds since 1970
  * @param clusterMicros its cluster time at the same moment
  * @param shards the shards of the cluster, with all that were split off before the checkpoint; empty without shards
+ * @param descriptor the shard's descriptor after the checkpoint, in base64; empty for the root, and from version 0.4
  */
 public record BackupHold(
         String id,
@@ -23,7 +24,8 @@ public record BackupHold(
         long wallMicros,
         long clusterMicros,
         List<File> files,
-        List<Integer> shards) {
+        List<Integer> shards,
+        String descriptor) {
 
     /** The highest rate at which the files of a hold are sent, unless the request names another. */
     public static final long BYTES_PER_SECOND_DEFAULT = 32L << 20;
@@ -67,6 +69,9 @@ public record BackupHold(
             if (!shards.isEmpty()) {
                 json.objects("shards", shards, (shard, fields) -> fields.number("id", shard));
             }
+            if (!descriptor.isEmpty()) {
+                json.text("descriptor", descriptor);
+            }
         });
     }
 
@@ -82,6 +87,7 @@ public record BackupHold(
                 json.number("wallMicros"),
                 json.number("clusterMicros"),
                 json.objects("files", File::read),
-                json.has("shards") ? json.objects("shards", shard -> (int) shard.number("id")) : List.of());
+                json.has("shards") ? json.objects("shards", shard -> (int) shard.number("id")) : List.of(),
+                json.has("descriptor") ? json.text("descriptor") : "");
     }
 }

@@ -4,9 +4,11 @@ import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.PieceName;
+import dev.varve.backup.format.ShardEnd;
 import dev.varve.backup.format.ShardFolder;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.repository.OpenRepository;
+import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -20,6 +22,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -27,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  * The catalogs of all groups of a repository, and the revisions that they can restore together. Immutable.
  *
  * <p>A link is stored before the parent's piece with the split, and a shard's backup before the root's that names it.
- * So the root is read first, and each parent before its children, whose ids are higher.
+ * So the root is read first, and each parent before its children, whose ids are higher. A track that has reached the
+ * {@link ShardEnd} of its shard is continued by that of the merged shard.
  */
 public final class ClusterCatalog {
 
@@ -135,6 +139,16 @@ public final class ClusterCatalog {
             }
         }
         for (Track track : tracks.values()) {
+            ShardEnd end = track.end();
+            if (end != null && tracks.containsKey(end.merged())) {
+                continue; // The merged shard continues it.
+            }
+            if (end != null && end.revision() <= backup.clusterRevision()) {
+                String lost = BackupName.FOLDER + "/*-" + BackupName.revisionText(end.incarnation(), end.revision());
+                incomplete.put(
+                        backup.name(), DamagedObjectException.missing(lost).in(end.merged()));
+                return null;
+            }
             if (track.settledRevision() < backup.clusterRevision()) {
                 long next = track.period().lastIndex() + 1;
                 String gap = PieceName.folder(track.first().name()) + "/*/" + next + "-" + next + "-*";
@@ -142,7 +156,7 @@ public final class ClusterCatalog {
                         backup.name(), DamagedObjectException.missing(gap).in(track.shard()));
                 return null;
             }
-            last = Math.min(last, track.settledRevision());
+            last = Math.min(last, end == null ? track.settledRevision() : end.revision() - 1);
         }
         return last < backup.clusterRevision() ? null : new ClusterStart(backup, last, List.copyOf(tracks.values()));
     }
@@ -159,6 +173,9 @@ public final class ClusterCatalog {
 
     /** Returns the last revision that needs no track of a shard whose link is lost, or was never stored. */
     private long beforeBeginOf(Catalog shard, Backup backup) {
+        if (wasMergedBefore(shard, backup)) {
+            return Long.MAX_VALUE;
+        }
         // A backup stores all links up to its time. One that does not follow it is of a split that a recovery has lost.
         boolean lost = backup.cut() != null
                 && shard.backups().stream()
@@ -171,6 +188,66 @@ public final class ClusterCatalog {
                 .mapToLong(name -> name.revision() - 1)
                 .min()
                 .orElse(Long.MAX_VALUE);
+    }
+
+    /** True if a shard without a track was retired before a backup. One that is gone may have no end. */
+    private boolean wasMergedBefore(Catalog shard, Backup backup) {
+        return shard.lineage().ends().stream()
+                        .anyMatch(end ->
+                                end.incarnation() == backup.incarnation() && end.revision() <= backup.clusterRevision())
+                || (backup.level() >= ClusterLevel.VERSION_0_5
+                        && begunBy(shard.repository().shard(), backup.incarnation()) <= earliestCheckpoint(backup));
+    }
+
+    /** Returns a revision by which a shard had begun; the largest number if the repository shows none. */
+    private long begunBy(int shard, long incarnation) {
+        Catalog catalog = groups.get(shard);
+        return LongStream.concat(
+                        traces.getOrDefault(shard, List.of()).stream()
+                                .filter(name -> name.incarnation() == incarnation)
+                                .mapToLong(BackupName::revision),
+                        Stream.ofNullable(catalog)
+                                .flatMap(each -> each.lineage().ends().stream())
+                                .filter(end -> end.incarnation() == incarnation)
+                                .mapToLong(ShardEnd::revision))
+                .min()
+                .orElse(Long.MAX_VALUE);
+    }
+
+    /** No shard that had begun by this revision is linked to a backup. */
+    private static long earliestCheckpoint(Backup backup) {
+        return backup.shards().values().stream()
+                .mapToLong(BackupName::revision)
+                .min()
+                .orElse(backup.revision());
+    }
+
+    /**
+     * Returns false if no track of a backup can lead through a shard, since a merge has retired it before. Unlike
+     * {@link #starts}, it does not take a link that is damaged or not listed for one that does not exist.
+     */
+    public boolean mayLeadThrough(Backup backup, int shard) {
+        return backup.level() < ClusterLevel.VERSION_0_5
+                || backup.shards().containsKey(shard)
+                || mayBeLinked(backup, shard, Long.MAX_VALUE);
+    }
+
+    /** @param begun a revision by which the shard is known to have begun */
+    private boolean mayBeLinked(Backup backup, int shard, long begun) {
+        List<Backup> links = Stream.ofNullable(groups.get(shard))
+                .flatMap(catalog -> catalog.backups().stream())
+                .filter(each -> each.isLink() && each.incarnation() == backup.incarnation())
+                .toList();
+        if (links.isEmpty()) {
+            return Math.min(begun, begunBy(shard, backup.incarnation())) > earliestCheckpoint(backup);
+        }
+        return links.stream().anyMatch(link -> {
+            BackupName parent =
+                    link.parent() == 0 ? backup.name() : backup.shards().get(link.parent());
+            return parent == null
+                    ? mayBeLinked(backup, link.parent(), link.revision())
+                    : link.revision() > parent.revision();
+        });
     }
 
     private void endPeriod(List<ClusterStart> joined) throws IOException {

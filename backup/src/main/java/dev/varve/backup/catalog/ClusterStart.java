@@ -23,9 +23,12 @@ public record ClusterStart(Backup backup, long lastRevision, List<Track> tracks)
 
     /** Returns the groups that exist at a revision. Before shards are enabled, that is only the root. */
     public List<Track> at(long revision) {
-        return tracks.stream()
-                .filter(track -> track.parent() == null || track.first().revision() <= revision)
-                .toList();
+        return tracks.stream().filter(track -> track.existsAt(revision)).toList();
+    }
+
+    /** Returns the track of a group, also of a retired one; null if it has none. */
+    public @Nullable Track track(int shard) {
+        return tracks.stream().filter(track -> track.shard() == shard).findAny().orElse(null);
     }
 
     /** The link of the first shard, if shards were enabled after the backup; otherwise null. */

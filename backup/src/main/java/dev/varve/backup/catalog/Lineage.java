@@ -3,6 +3,8 @@ package dev.varve.backup.catalog;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.format.EntryMark;
+import dev.varve.backup.format.ShardEnd;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
@@ -24,8 +26,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The names of a repository's backups, and the order in which its incarnations have replaced each other. Both come from
- * one listing. Immutable.
+ * The names of a repository's backups, the order in which its incarnations have replaced each other, and the ends of a
+ * shard. All come from one listing. Immutable.
  *
  * <p>An empty object {@code backups/accepted-NUMBER-INCARNATION} gives an incarnation its rank. Incarnations without
  * one come last, in the order of their newest backups: either there is only one, or an older version has accepted them.
@@ -46,13 +48,18 @@ public final class Lineage {
     /** Each incarnation replaces those before it. */
     private final List<Long> incarnations;
 
+    private final List<ShardEnd> ends = new ArrayList<>();
+
     /** Takes a listing of the folder of descriptions. */
     public Lineage(List<Repository.Listed> listing) {
         for (Repository.Listed object : listing) {
             BackupName name = BackupName.parse(object.simpleName());
+            ShardEnd end = ShardEnd.parse(object.simpleName());
             Matcher accepted = ACCEPTED.matcher(object.simpleName());
             if (name != null) {
                 stored.put(name, object.modified());
+            } else if (end != null) {
+                ends.add(end);
             } else if (accepted.matches()) {
                 numbers.merge(
                         HexFormat.fromHexDigitsToLong(accepted.group(2)),
@@ -79,6 +86,19 @@ public final class Lineage {
     /** The names of the backups, ordered by the times in them. */
     public List<BackupName> names() {
         return List.copyOf(stored.keySet());
+    }
+
+    /** The merges that have retired this shard: at most one for each incarnation and epoch. */
+    public List<ShardEnd> ends() {
+        return List.copyOf(ends);
+    }
+
+    /** Returns the end of the history that has an entry; null if the repository has none. */
+    public @Nullable ShardEnd end(long incarnation, EntryMark entry) {
+        return ends.stream()
+                .filter(end -> end.follows(incarnation, entry))
+                .findAny()
+                .orElse(null);
     }
 
     /** Returns the time of a backup, or the time at which it was stored if its node's clock was ahead. */

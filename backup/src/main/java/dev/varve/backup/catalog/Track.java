@@ -1,6 +1,7 @@
 package dev.varve.backup.catalog;
 
 import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.ShardEnd;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.OpenRepository;
 import java.util.Comparator;
@@ -40,6 +41,18 @@ public record Track(
     /** The track has all writes of the group whose commit revision is at most this one. */
     public long settledRevision() {
         return Math.max(first.settledRevision(), archivedRevision(period));
+    }
+
+    /** The merge that has retired the shard, if the track has all writes up to it; otherwise null. */
+    public @Nullable ShardEnd end() {
+        ShardEnd end = catalog.lineage().end(first.incarnation(), first.checkpoint());
+        return end != null && settledRevision() >= end.revision() ? end : null;
+    }
+
+    /** True if the group has begun by a revision, and has not been merged. */
+    boolean existsAt(long revision) {
+        ShardEnd end = end();
+        return (parent == null || first.revision() <= revision) && (end == null || revision < end.revision());
     }
 
     /** The backup that has the files. After a split it is that of an ancestor. */

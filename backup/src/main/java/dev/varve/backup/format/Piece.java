@@ -1,8 +1,11 @@
 package dev.varve.backup.format;
 
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Merge;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.SplitMark;
@@ -15,9 +18,11 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Consecutive entries of the log, as one object of the archive.
@@ -121,6 +126,33 @@ public record Piece(PieceName name, EntryMark previous, Instant since, long offs
             }
         }
         return links;
+    }
+
+    /** Returns the end of a shard if one of these entries retires it; otherwise null. */
+    public @Nullable ShardEnd end(int shard) throws IOException {
+        byte[] key = Descriptor.key(shard);
+        for (LogEntry entry : name.level() < ClusterLevel.SHARDS ? List.<LogEntry>of() : entries) {
+            long revision = entry.firstRevision() - 1;
+            FrameCursor frames = FrameCursor.trusted(entry.payload());
+            while (frames.next()) {
+                revision = frames.revisionAfter(revision);
+                Merge merge =
+                        puts(frames, key) ? Descriptor.decode(frames.value()).mergedInto() : null;
+                if (merge != null) { // The write of the target is the decision. The source learns of it later.
+                    long decided = shard == merge.target() ? revision : merge.revision();
+                    return new ShardEnd(
+                            name.timeline().incarnation(), EntryMark.of(entry).epoch(), decided, merge.merged());
+                }
+            }
+        }
+        return null;
+    }
+
+    private static boolean puts(FrameCursor frame, byte[] systemKey) {
+        return frame.keyspace() == Frames.SYSTEM
+                && frame.kind() == FrameKind.PUT
+                && frame.keyLength() == systemKey.length
+                && Arrays.equals(frame.key(), systemKey);
     }
 
     public void writeTo(OutputStream out) throws IOException {

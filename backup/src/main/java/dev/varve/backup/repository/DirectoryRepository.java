@@ -241,14 +241,33 @@ public final class DirectoryRepository implements Repository {
         }
     }
 
-    /** Also removes the empty folders of the log archive. */
+    /** Also removes the empty folders of the log archive, and those of shards that are pruned completely. */
     @Override
     public void removeLeftovers(Instant before) throws IOException {
         removeLeftovers("", before);
         for (String shard : folders(ShardFolder.FOLDER)) {
             if (ShardFolder.isShard(shard)) {
                 removeLeftovers(ShardFolder.FOLDER + "/" + shard, before);
+                removeIfEmpty(root.resolve(ShardFolder.FOLDER).resolve(shard));
             }
+        }
+    }
+
+    /** Removes the folder of a shard if it has only empty folders. */
+    private void removeIfEmpty(Path shard) throws IOException {
+        List<Path> folders = entries(shard).stream().map(shard::resolve).toList();
+        try {
+            for (Path folder : folders) {
+                if (!files.isDirectory(folder) || !entries(folder).isEmpty()) {
+                    return;
+                }
+            }
+            for (Path folder : folders) {
+                files.delete(folder);
+            }
+            files.delete(shard);
+        } catch (NoSuchFileException | DirectoryNotEmptyException e) {
+            // Another command has just changed it.
         }
     }
 

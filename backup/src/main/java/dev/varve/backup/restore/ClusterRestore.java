@@ -6,24 +6,33 @@ import dev.varve.backup.format.BackupException;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.commands.Trim;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.GoneShards;
+import dev.varve.commands.shards.PinRow;
 import dev.varve.commands.shards.RestoredRow;
 import dev.varve.storage.engine.NodeResources;
+import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.engine.StoreRestore;
 import dev.varve.storage.files.Founding;
 import dev.varve.storage.files.NodeRestore;
 import dev.varve.storage.files.RestoreMark;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.UserRows;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.versions.RangeItem;
+import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -158,6 +167,7 @@ final class ClusterRestore {
                 replaceCluster(store, node, frames);
             } else {
                 SystemTable.ATTEMPTS.delete(frames);
+                SystemTable.INTAKE.delete(frames); // The new root numbers its jobs from the start.
                 // It may name a revision that the restored root has not reached. The new root writes it again.
                 frames.add(FrameKind.DELETE, false, Frames.SYSTEM, new byte[] {UserRows.KIND}, new byte[0]);
                 store.write(frames);
@@ -178,9 +188,42 @@ final class ClusterRestore {
         if (options.dropUsers()) {
             SystemTable.USERS.delete(frames);
         }
+        deleteStalePins(root.state(), shards, frames);
+        if (root.state().clusterLevel() >= ClusterLevel.VERSION_0_5) {
+            gone(root.state()).addTo(frames);
+        }
         root.write(frames);
         for (Descriptor shard : shards) {
             root.write(RestoredRow.addTo(new FrameEncoder(0), shard, requireNonNull(places.get(shard.id()))));
         }
+    }
+
+    /** The root can be a merge behind the shards, or a split ahead. Its pin would protect a later boundary. */
+    private static void deleteStalePins(StateMachine root, List<Descriptor> shards, FrameEncoder frames)
+            throws IOException {
+        Set<byte[]> wanted = new TreeSet<>(Arrays::compareUnsigned);
+        shards.forEach(shard -> wanted.add(PinRow.key(Descriptor.start(shard.range()))));
+        try (RangeReader pins = SystemTable.PINS.rows(root)) {
+            for (RangeItem pin = pins.next(); pin != null; pin = pins.next()) {
+                if (!wanted.contains(pin.key())) {
+                    frames.add(FrameKind.DELETE, false, Frames.SYSTEM, pin.key(), new byte[0]);
+                }
+            }
+        }
+    }
+
+    /** Returns the known ids that are not restored. Descriptors name them, and no node may wait for their shards. */
+    private GoneShards gone(StateMachine root) throws IOException {
+        StateMachine.Found row = root.get(Frames.SYSTEM, GoneShards.key(), Long.MAX_VALUE, false);
+        int highest = Math.max(
+                places.lastKey(),
+                row == null ? 0 : GoneShards.decode(row.value()).highest());
+        for (byte[] listed : SystemTable.SHARDS.values(root)) {
+            highest = Math.max(highest, RestoredRow.descriptorIn(listed).id());
+        }
+        return GoneShards.NONE.with(IntStream.rangeClosed(1, highest)
+                .filter(id -> !places.containsKey(id))
+                .boxed()
+                .toList());
     }
 }

@@ -4,6 +4,8 @@ import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.shards.DecisionRow;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Intake;
+import dev.varve.commands.shards.PinRow;
 import dev.varve.commands.shards.PreparedRow;
 import dev.varve.commands.shards.RestoredRow;
 import dev.varve.storage.engine.StateMachine;
@@ -29,10 +31,14 @@ enum SystemTable {
     /** The prepared rows and the decision rows of writes across shards. */
     ATTEMPTS(PreparedRow.KIND, DecisionRow.KIND),
 
-    /** The settings of the balancer, and the drained nodes. They follow the row with the number of replicas. */
+    /** The settings of the balancer, the drained nodes and the gone ids. They follow the number of replicas. */
     BALANCER(new byte[] {12, 0}, 12),
     SHARDS(RestoredRow.KIND),
     JOBS(15),
+    PINS(PinRow.KIND),
+
+    /** The copy that the target of a merge makes. */
+    INTAKE(Intake.KIND),
 
     /** The catalogue of shards and its jobs. A moment just before shards were enabled has the job that does so. */
     CATALOGUE(12, 15);

@@ -33,6 +33,7 @@ public interface BackupSource extends Closeable {
      * Like {@link #hold()}, for a shard, or for the root with 0.
      *
      * @throws UnavailableException also if the node has no replica of the shard
+     * @throws HoldEndedException if the shard was merged into another one, and has been deleted
      */
     default Hold hold(int shard) throws IOException {
         requireRoot(shard);

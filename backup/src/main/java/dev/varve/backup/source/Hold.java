@@ -1,11 +1,13 @@
 package dev.varve.backup.source;
 
 import dev.varve.backup.format.BackupFile;
+import dev.varve.commands.shards.Descriptor;
 import dev.varve.storage.manifest.ManifestState;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** The files of a checkpoint, which a node keeps for one backup. One thread at a time uses a hold. */
 public interface Hold extends Closeable {
@@ -24,6 +26,11 @@ public interface Hold extends Closeable {
     /** The shards of the cluster, with all that were split off before the checkpoint; empty without shards. */
     default List<Integer> shards() {
         return List.of();
+    }
+
+    /** The descriptor of the shard, read after the checkpoint was made. Null for the root, and from version 0.4. */
+    default @Nullable Descriptor descriptor() {
+        return null;
     }
 
     /** Keeps an unused hold from ending. Any thread may call this. */

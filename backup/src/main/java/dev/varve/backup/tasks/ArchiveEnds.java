@@ -13,7 +13,7 @@ import java.util.stream.Collectors;
 /**
  * Where the archivers of all groups stood before a catalog was read.
  *
- * @param positions by the ids of the groups; empty if a group had no timeline
+ * @param positions by the ids of the groups that are not retired; empty if a group had no timeline
  */
 record ArchiveEnds(Map<Integer, TimelineEnd> positions) {
 
@@ -40,14 +40,22 @@ record ArchiveEnds(Map<Integer, TimelineEnd> positions) {
 
     private boolean extend(Track track) {
         TimelineEnd position = positions.get(track.shard());
-        Track parent = track.parent();
-        if (position == null) { // The archiver of the parent has yet to meet the split.
-            TimelineEnd ofParent = parent == null ? null : positions.get(parent.shard());
-            return parent != null && (ofParent == null || precedes(ofParent, track.first()));
+        if (position == null) {
+            return track.end() != null || isAhead(track);
         }
         return precedes(position, track.first())
                 || track.catalog().periods().stream()
                         .anyMatch(period -> period.backups().contains(track.first()) && reaches(period, position));
+    }
+
+    /** True if the archiver of an ancestor has yet to meet the split that leads to a track. */
+    private boolean isAhead(Track track) {
+        Track parent = track.parent();
+        if (parent == null) {
+            return false;
+        }
+        TimelineEnd ofParent = positions.get(parent.shard());
+        return ofParent == null ? isAhead(parent) : precedes(ofParent, track.first());
     }
 
     /** If the timeline does not lead to that backup after all, it ends before it. */

@@ -6,7 +6,6 @@ import dev.varve.backup.format.BackupFile;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.Description;
-import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.ShardFolder;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
@@ -143,6 +142,10 @@ public final class BackupCreation {
                     check(lineage, newest, root.describe().backup());
                     OpenRepository found = existing;
                     holds.takeShards(setbacks.keySet(), shard -> take(shard, partOf(found, newest, shard)));
+                    if (holds.hasStartedOver()) {
+                        copied.clear();
+                        logs = null;
+                    }
                     existing = existing == null ? destination.findOrCreate(context) : existing;
                     Backup backup = pass(existing, holds, newest, downloads);
                     if (backup != null) {
@@ -317,6 +320,7 @@ public final class BackupCreation {
     private void addLostLogs() {
         if (logs != null) {
             logs.lost().forEach(shard -> setbacks.putIfAbsent(shard, Headway.Setback.ofLog()));
+            logs.mergedAway().forEach(shard -> setbacks.putIfAbsent(shard, Headway.Setback.ofMerge()));
         }
     }
 
@@ -456,8 +460,8 @@ public final class BackupCreation {
             throws IOException {
         for (Map.Entry<Integer, Backup> each : backups.entrySet()) {
             OpenRepository group = repository.shard(each.getKey());
-            for (PieceName piece : logs.pieces(group.shard())) {
-                require(group, piece.object(), lock);
+            for (String object : logs.objects(group.shard())) {
+                require(group, object, lock);
             }
             if (group.shard() != 0) {
                 require(group, each.getValue().name().object(), lock);

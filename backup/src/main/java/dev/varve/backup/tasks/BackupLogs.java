@@ -1,7 +1,6 @@
 package dev.varve.backup.tasks;
 
 import dev.varve.backup.format.Backup;
-import dev.varve.backup.format.PieceName;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.OpenRepository;
@@ -23,8 +22,11 @@ final class BackupLogs {
 
     private final ClusterArchiver archiver;
     private final TaskContext context;
-    private final Map<Integer, List<PieceName>> pieces = new HashMap<>();
+    private final Map<Integer, List<String>> objects = new HashMap<>();
     private Duration followed = Duration.ZERO;
+
+    /** The revision of the last {@link #store}. */
+    private long settled;
 
     BackupLogs(OpenRepository repository, Destination destination, Nodes nodes, TaskContext context) {
         this.context = context;
@@ -44,8 +46,9 @@ final class BackupLogs {
     void store(Map<Integer, Backup> checkpoints, long revision) throws IOException {
         context.progress().begin("Storing the logs of the shards", -1, ProgressListener.Unit.ITEMS);
         checkpoints.forEach((shard, checkpoint) ->
-                pieces.put(shard, archiver.restart(shard, checkpoint).recordPieces()));
+                objects.put(shard, archiver.restart(shard, checkpoint).recordObjects()));
         var _ = archiver.settle(revision);
+        settled = revision;
         followed = context.elapsed();
         context.progress().end();
     }
@@ -67,13 +70,18 @@ final class BackupLogs {
         followed = context.elapsed();
     }
 
-    /** Returns the pieces that continue the last checkpoint of a group. */
-    List<PieceName> pieces(int shard) {
-        return pieces.getOrDefault(shard, List.of());
+    /** Returns the objects that continue the last checkpoint of a group. */
+    List<String> objects(int shard) {
+        return objects.getOrDefault(shard, List.of());
     }
 
     /** Returns the groups whose log cannot be continued, as after a gap or a recovery. */
     List<Integer> lost() {
         return archiver.ended();
+    }
+
+    /** Returns the shards that were merged into one which has neither a checkpoint nor a link. */
+    List<Integer> mergedAway() {
+        return archiver.withoutSuccessor(settled);
     }
 }

@@ -408,10 +408,19 @@ public final class BackupRun {
         if (open == null || !open.repository().exists()) {
             startOver();
         }
-        Objects.requireNonNull(opened).archiver().begin(backups, isAnchored());
+        begin(backups);
         held = true;
         // A single server keeps its log only once it is asked for it. A busy one would drop it within an interval.
         archiveLoop.wake();
+    }
+
+    private synchronized void begin(Map<Integer, Backup> backups) {
+        boolean givenUp = Objects.requireNonNull(opened).archiver().begin(backups, isAnchored());
+        Survey last = survey;
+        if (givenUp && last != null && last.anchored() != null) {
+            survey = new Survey(last.status(), null, false, last.backups());
+            surveyDue = true;
+        }
     }
 
     private void prune(Opened open, Duration keep) throws IOException {

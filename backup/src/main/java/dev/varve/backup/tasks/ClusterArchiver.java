@@ -3,6 +3,7 @@ package dev.varve.backup.tasks;
 import dev.varve.backup.catalog.Lineage;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.ShardEnd;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.repository.OpenRepository;
@@ -26,7 +27,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Archives the logs of all groups: of the root, and of each shard. A revision can be restored once all of them have
- * settled it. So idle groups are raised while others get writes. A split adds the archiver of its child.
+ * settled it. So idle groups are raised while others get writes. A split adds the archiver of its child. A merge
+ * does so too, and retires the archivers of both partners.
  *
  * <p>Thread safety: one thread takes the steps. Any thread may call the other methods.
  */
@@ -70,16 +72,18 @@ final class ClusterArchiver {
     static ClusterArchiver resume(OpenRepository repository, Destination destination, Nodes nodes, TaskContext context)
             throws IOException {
         ClusterArchiver archiver = new ClusterArchiver(repository, destination, nodes, context);
-        Backup newest = Lineage.read(repository).newestBackup(repository);
+        Lineage ofRoot = Lineage.read(repository);
+        Backup newest = ofRoot.newestBackup(repository);
         if (newest != null) {
             List<Integer> shards = repository.shards();
-            archiver.root().continueAfter(newest, !shards.isEmpty());
+            archiver.root().continueAfter(newest, ofRoot, !shards.isEmpty());
             for (int shard : shards) {
                 OpenRepository objects = repository.shard(shard);
-                Backup own = Lineage.read(objects).newestBackup(objects, OptionalLong.of(newest.incarnation()));
+                Lineage lineage = Lineage.read(objects);
+                Backup own = lineage.newestBackup(objects, OptionalLong.of(newest.incarnation()));
                 if (own != null) {
                     LogArchiver group = archiver.add(shard);
-                    group.continueAfter(own, true);
+                    group.continueAfter(own, lineage, true);
                     if (isLost(group, newest)) {
                         archiver.groups.remove(shard);
                     }
@@ -89,7 +93,7 @@ final class ClusterArchiver {
         return archiver;
     }
 
-    /** A backup stores the log of each shard up to its own time. So it shows if a recovery has lost a split. */
+    /** A backup stores the log of each shard up to its own time. So it shows if a shard has ceased to exist. */
     private static boolean isLost(LogArchiver shard, Backup root) {
         return root.cut() != null && !root.shards().containsKey(shard.shard()) && lacks(shard, root.clusterMicros());
     }
@@ -117,26 +121,45 @@ final class ClusterArchiver {
      *
      * @param whole true if the present timelines are known to restore the cluster. A shard without one is then left to
      *     the split that its parent has yet to archive
+     * @return true if a group was given up whose timeline had not reached a merge. Earlier periods then cannot grow
      */
-    synchronized void begin(Map<Integer, Backup> backups, boolean whole) {
+    synchronized boolean begin(Map<Integer, Backup> backups, boolean whole) {
         long incarnation = Objects.requireNonNull(backups.get(0)).incarnation();
-        boolean continues = whole && Objects.equals(root().incarnation(), incarnation);
+        boolean givenUp = false;
         for (LogArchiver group : List.copyOf(groups.tailMap(1).values())) {
             int shard = group.shard();
-            // A recovery can lose a split, and a restore all later ones.
-            boolean lost = !backups.containsKey(shard) && (failures.containsKey(shard) || group.position() == null);
-            if (lost || !Objects.equals(group.incarnation(), incarnation)) {
+            Backup backup = backups.get(shard);
+            boolean lost = !Objects.equals(group.incarnation(), incarnation) || hasLeftHistory(group, backup);
+            ShardEnd end = group.retirement();
+            // Until the merged shard is archived, only the retired one tells how far the others must be raised.
+            if (lost || (end != null && backup == null && (givenUp || !whole || groups.containsKey(end.merged())))) {
                 groups.remove(shard);
                 failures.remove(shard);
                 linked.remove(shard);
             }
+            givenUp |= lost;
         }
+        boolean continues = whole && !givenUp && Objects.equals(root().incarnation(), incarnation);
         backups.forEach((shard, backup) -> {
             LogArchiver group = groups.get(shard);
             if (group != null || !continues) {
                 (group == null ? add(shard) : group).begin(backup);
             }
         });
+        return givenUp;
+    }
+
+    /**
+     * A recovery can lose a split or a merge, and a retired shard can be deleted before its end is archived.
+     *
+     * @param backup the group's part of a new backup; null if that does not name the group
+     */
+    private boolean hasLeftHistory(LogArchiver group, @Nullable Backup backup) {
+        ShardEnd end = group.retirement();
+        if (backup == null) {
+            return end == null && (failures.containsKey(group.shard()) || group.position() == null);
+        }
+        return end != null && !end.follows(backup.incarnation(), backup.checkpoint());
     }
 
     /** Leaves the timeline of a group, and begins one at a backup. No step may run meanwhile. */
@@ -158,10 +181,24 @@ final class ClusterArchiver {
                 .toList();
     }
 
-    /** Returns the end of each group's timeline; nothing if one of them has none. */
+    /** Returns the shards that were retired up to a revision, but whose merged shard is not archived. */
+    List<Integer> withoutSuccessor(long revision) {
+        return groups.values().stream()
+                .filter(group -> {
+                    ShardEnd end = group.retirement();
+                    return end != null && end.revision() <= revision && !groups.containsKey(end.merged());
+                })
+                .map(LogArchiver::shard)
+                .toList();
+    }
+
+    /** Returns the end of the timeline of each group that is not retired; nothing if one of them has none. */
     synchronized Map<Integer, TimelineEnd> positions() {
         Map<Integer, TimelineEnd> positions = new TreeMap<>();
         for (LogArchiver group : groups.values()) { // Parents first: they pass a split only after adding the child.
+            if (group.isRetired()) {
+                continue;
+            }
             TimelineEnd position = group.position();
             if (position == null) {
                 return Map.of();
@@ -171,14 +208,15 @@ final class ClusterArchiver {
         return positions;
     }
 
-    /** True if each group still has one of these timelines, or has been split off since. */
-    boolean continues(Map<Integer, BackupName> timelines) {
-        Map<Integer, TimelineEnd> positions = positions();
-        return !positions.isEmpty()
-                && positions.entrySet().stream()
-                        .allMatch(each -> each.getValue()
-                                .timeline()
-                                .equals(timelines.getOrDefault(each.getKey(), linked.get(each.getKey()))));
+    /** True if each group still has one of these timelines, has been split off since, or was retired before. */
+    synchronized boolean continues(Map<Integer, BackupName> timelines) {
+        return groups.values().stream().allMatch(group -> {
+            TimelineEnd position = group.position();
+            BackupName expected = timelines.getOrDefault(group.shard(), linked.get(group.shard()));
+            return expected == null
+                    ? group.isRetired()
+                    : position != null && position.timeline().equals(expected);
+        });
     }
 
     /** True if any group has a timeline. */
@@ -191,7 +229,7 @@ final class ClusterArchiver {
     Instant until() {
         Map<Integer, TimelineEnd> positions = positions();
         TimelineEnd ofRoot = positions.get(0);
-        if (ofRoot == null || positions.size() == 1) {
+        if (ofRoot == null || groups.size() == 1) {
             return ofRoot == null ? null : ofRoot.until();
         }
         Instant until = positions.values().stream().map(TimelineEnd::until).reduce(ofRoot.until(), Times::earlier);
@@ -219,7 +257,7 @@ final class ClusterArchiver {
 
     private static boolean lacks(LogArchiver group, long revision) {
         TimelineEnd position = group.position();
-        return position != null && position.settledRevision() < revision;
+        return position != null && position.settledRevision() < revision && !group.isRetired();
     }
 
     /**

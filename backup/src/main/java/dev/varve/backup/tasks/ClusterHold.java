@@ -5,10 +5,19 @@ import dev.varve.backup.format.BackupException;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Description;
 import dev.varve.backup.source.Hold;
+import dev.varve.backup.source.HoldEndedException;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Merge;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.io.OwnedThread;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -21,8 +30,8 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * The holds of one pass of a backup, which it takes at once: of the root, and of each shard that no earlier pass has
- * copied. Each hold names the shards that were split off before it, so none is missed. A thread keeps the holds that
- * wait for their turn from ending.
+ * copied. Each hold names the shards that were split off before it, so none is missed. Retired and gone shards are left
+ * out, and others must have their keys. A thread keeps the holds that wait for their turn from ending.
  */
 final class ClusterHold implements AutoCloseable {
 
@@ -47,9 +56,13 @@ final class ClusterHold implements AutoCloseable {
     /** The shards that earlier passes have copied. Their holds are released. */
     private final Map<Integer, Part> copied;
 
+    /** The shards that have turned out to be retired or gone. */
+    private final Set<Integer> merged = new HashSet<>();
+
     private final Set<Part> open = ConcurrentHashMap.newKeySet();
     private final OwnedThread renewer = new OwnedThread("varve-backup-holds", this::renewUntilClosed);
     private boolean renews;
+    private boolean startedOver;
 
     /**
      * Takes over the hold of the root.
@@ -58,7 +71,7 @@ final class ClusterHold implements AutoCloseable {
      */
     ClusterHold(Part root, Map<Integer, Part> copied, TaskContext context) {
         this.context = context;
-        this.copied = Map.copyOf(copied);
+        this.copied = new HashMap<>(copied);
         parts.putAll(copied);
         add(root);
     }
@@ -71,7 +84,7 @@ final class ClusterHold implements AutoCloseable {
     /**
      * Takes the holds of the shards that are not copied, if the cluster has any.
      *
-     * @param known shards that the root's node may not know yet
+     * @param known shards whose logs an earlier pass has stored. The root's node may not know them yet
      */
     void takeShards(Set<Integer> known, Taker taker) throws IOException {
         Part root = part(0);
@@ -85,18 +98,91 @@ final class ClusterHold implements AutoCloseable {
         }
         NavigableSet<Integer> lacking = new TreeSet<>(root.hold().shards());
         lacking.addAll(known);
-        lacking.removeAll(parts.keySet());
-        if (!lacking.isEmpty()) {
-            renewer.start();
-            renews = true;
+        takeAll(lacking, taker);
+        if (!Collections.disjoint(known, merged)) { // The copies of its relatives lead to a log that cannot go on.
+            startedOver = true;
+            lacking.addAll(copied.keySet());
+            parts.keySet().removeAll(copied.keySet());
+            copied.clear();
+            takeAll(lacking, taker);
         }
-        while (!lacking.isEmpty()) {
-            Part part = taker.take(lacking.first());
+        Duration since = context.elapsed();
+        while (!hasAllKeys()) {
+            if (context.hasPassed(Downloads.PATIENCE, since)) {
+                throw new IOException(
+                        "No node names the shard that has the keys of the merged shards " + new TreeSet<>(merged)
+                                + ". No backup was made. 'varve shards list' shows whether a merge is unfinished.");
+            }
+            context.pause().sleep(Downloads.RETRY);
+            Part again = taker.take(0);
+            lacking.addAll(again.hold().shards());
+            context.release("the hold on " + again.address(), again.hold());
+            takeAll(lacking, taker);
+        }
+    }
+
+    /** Takes the holds of some shards, and of those that these name. Empties the set. */
+    private void takeAll(NavigableSet<Integer> lacking, Taker taker) throws IOException {
+        for (Integer shard = lacking.pollFirst(); shard != null; shard = lacking.pollFirst()) {
+            if (parts.containsKey(shard) || merged.contains(shard)) {
+                continue;
+            }
+            if (!renews) {
+                renewer.start();
+                renews = true;
+            }
+            Part part;
+            try {
+                part = taker.take(shard);
+            } catch (HoldEndedException gone) {
+                merged.add(shard);
+                continue;
+            }
             add(part);
             requireSameCluster(part);
             lacking.addAll(part.hold().shards());
-            lacking.removeAll(parts.keySet());
+            Descriptor descriptor = part.hold().descriptor();
+            Merge merge = descriptor == null ? null : descriptor.mergedInto();
+            if (merge != null) {
+                release(shard);
+                parts.remove(shard);
+                merged.add(shard);
+                lacking.add(merge.merged());
+            }
         }
+    }
+
+    /** A node of version 0.4 tells no ranges, and its cluster has no merges. */
+    private boolean hasAllKeys() {
+        List<KeyRange> ranges = new ArrayList<>();
+        for (Part part : parts.tailMap(1).values()) {
+            Descriptor descriptor = part.hold().descriptor();
+            if (descriptor == null) {
+                return true;
+            }
+            ranges.add(descriptor.range());
+        }
+        if (ranges.isEmpty()) {
+            return merged.isEmpty();
+        }
+        ranges.sort(Comparator.comparing(Descriptor::start, Arrays::compareUnsigned));
+        byte[] next = {};
+        for (KeyRange range : ranges) { // They may overlap, since they are of different moments.
+            byte[] end = range.end();
+            if (Arrays.compareUnsigned(Descriptor.start(range), next) > 0) {
+                return false;
+            } else if (end == null) {
+                return true;
+            } else if (Arrays.compareUnsigned(end, next) > 0) {
+                next = end;
+            }
+        }
+        return false;
+    }
+
+    /** True if {@link #takeShards} has taken new holds of the copied shards too. Their stored logs are of no use. */
+    boolean hasStartedOver() {
+        return startedOver;
     }
 
     private void requireSameCluster(Part part) throws BackupException {

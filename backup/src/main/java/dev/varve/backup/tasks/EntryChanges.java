@@ -3,6 +3,7 @@ package dev.varve.backup.tasks;
 import dev.varve.backup.format.Piece;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.shards.DecisionRow;
+import dev.varve.commands.shards.Intake;
 import dev.varve.storage.format.CommitRevision;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
@@ -32,7 +33,7 @@ final class EntryChanges {
     private final List<ArchivedChange> write = new ArrayList<>();
 
     private long commitRevision;
-    private boolean isTrim;
+    private boolean movesKeys;
 
     EntryChanges(Instant time, long incarnation, ChangeSearch.Sink sink) {
         this.time = time;
@@ -74,20 +75,21 @@ final class EntryChanges {
                         kind == ArchivedChange.Kind.PUT ? frame.originalLength() : 0,
                         frame.hasAttributes() ? Head.decode(frame.value()) : null));
             } else if (kind == ArchivedChange.Kind.DELETE_RANGE && frame.keyspace() == Frames.SYSTEM) {
-                isTrim |= Arrays.equals(frame.key(), TRIM_OF_SHARD)
+                movesKeys |= Arrays.equals(frame.key(), TRIM_OF_SHARD)
                         || (Arrays.equals(frame.key(), TRIM_OF_ROOT) && Arrays.equals(frame.value(), AFTER_REQUESTS));
             }
+            movesKeys |= Intake.isPut(frame);
         }
         endWrite();
     }
 
-    /** The keys of a trim live on in another shard. */
+    /** The keys of a trim live on in another shard. Those of a merge's intake are only copies. */
     private void endWrite() throws IOException {
-        for (ArchivedChange change : isTrim ? List.<ArchivedChange>of() : write) {
+        for (ArchivedChange change : movesKeys ? List.<ArchivedChange>of() : write) {
             sink.accept(change.at(commitRevision));
         }
         write.clear();
-        isTrim = false;
+        movesKeys = false;
     }
 
     private static ArchivedChange.@Nullable Kind kind(FrameCursor frame) {

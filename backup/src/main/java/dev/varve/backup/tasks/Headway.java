@@ -25,7 +25,7 @@ final class Headway {
     /**
      * Why a group needs a new hold.
      *
-     * @param address that of the hold; null if the group's log is lost
+     * @param address that of the hold; null if the group's log is lost, or leads to no shard of the backup
      * @param copied true if the hold has given some files
      */
     record Setback(IOException failure, @Nullable String address, boolean copied) {
@@ -33,6 +33,10 @@ final class Headway {
         static Setback ofLog() {
             return new Setback(
                     new HoldEndedException("No replica has the entries that follow its files."), null, false);
+        }
+
+        static Setback ofMerge() {
+            return new Setback(new HoldEndedException("It was merged while the holds were taken."), null, false);
         }
 
         String sentence(int shard) {

@@ -7,6 +7,7 @@ import dev.varve.backup.format.Description;
 import dev.varve.backup.format.EntryMark;
 import dev.varve.backup.format.Piece;
 import dev.varve.backup.format.PieceName;
+import dev.varve.backup.format.ShardEnd;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.source.BackupSource;
@@ -26,7 +27,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Appends the log of one group to a timeline, one answer at a time. Each answer must continue the last archived entry.
- * Otherwise the timeline ends, and the next backup begins a new one.
+ * Otherwise the timeline ends, and the next backup begins a new one. The log of a retired shard is archived up to its
+ * merge.
  *
  * <p>Thread safety: one thread calls {@link #step}. Any thread may call the other methods.
  */
@@ -56,6 +58,9 @@ final class LogArchiver {
     /** The newest backup that is known. A new timeline can begin there if it is newer than the end of the old one. */
     private @Nullable Backup spare;
 
+    /** The end that this archiver has stored or found; null if there is none. */
+    private volatile @Nullable ShardEnd shardEnd;
+
     /** A piece whose PUT has failed. It may exist all the same, so the same piece is written again. */
     private @Nullable Piece pending;
 
@@ -78,8 +83,8 @@ final class LogArchiver {
 
     private volatile boolean continued;
 
-    /** The pieces that this archiver has stored; null unless it {@linkplain #recordPieces records} them. */
-    private @Nullable List<PieceName> stored;
+    /** The pieces and ends that were stored; null unless the archiver {@linkplain #recordObjects records} them. */
+    private @Nullable List<String> stored;
 
     /** Makes an archiver without a timeline, for the group of the repository's objects. */
     LogArchiver(OpenRepository repository, Destination destination, Nodes nodes, Splits splits, TaskContext context) {
@@ -93,24 +98,26 @@ final class LogArchiver {
     /**
      * Finds the end of the newest timeline. Called before any other method.
      *
+     * @param lineage that of this group
      * @param sharded true if each backup begins a timeline. That of an unfinished backup continues nothing
      */
-    void continueAfter(Backup newest, boolean sharded) throws IOException {
+    void continueAfter(Backup newest, Lineage lineage, boolean sharded) throws IOException {
         incarnation = newest.incarnation();
         spare = newest;
         ResumePoint point = ResumePoint.find(repository, newest, sharded ? newest.revision() : Long.MAX_VALUE, context);
         if (point != null) {
             lastPiece = point.lastPiece();
+            shardEnd = lineage.end(newest.incarnation(), point.end().last());
             position = point.end();
             writtenRevision.set(point.end().settledRevision());
         }
     }
 
-    /** Starts to record the stored pieces. Returns the list, to which each step adds. No step may run meanwhile. */
-    List<PieceName> recordPieces() {
-        List<PieceName> pieces = new ArrayList<>();
-        stored = pieces;
-        return pieces;
+    /** Starts to record the stored objects. Returns the list, to which each step adds. No step may run meanwhile. */
+    List<String> recordObjects() {
+        List<String> objects = new ArrayList<>();
+        stored = objects;
+        return objects;
     }
 
     int shard() {
@@ -150,6 +157,23 @@ final class LogArchiver {
         return position;
     }
 
+    /** The merge that has retired the shard, if the timeline has reached it; otherwise null. */
+    @Nullable
+    ShardEnd retirement() {
+        TimelineEnd at = position;
+        ShardEnd end = shardEnd;
+        return at != null
+                        && end != null
+                        && end.follows(at.timeline().incarnation(), at.last())
+                        && at.settledRevision() >= end.revision()
+                ? end
+                : null;
+    }
+
+    boolean isRetired() {
+        return retirement() != null;
+    }
+
     /** True once an answer has continued a timeline. */
     boolean hasContinued() {
         return continued;
@@ -179,6 +203,10 @@ final class LogArchiver {
         }
         TimelineEnd at = position;
         if (at == null) {
+            return false;
+        }
+        if (isRetired()) {
+            current = true;
             return false;
         }
         LogAnswer answer;
@@ -349,10 +377,18 @@ final class LogArchiver {
                     .shard(link.getKey())
                     .write(link.getValue().backup().name().object(), link.getValue()::writeTo);
         }
+        ShardEnd end = piece.end(shard());
+        if (end != null) { // Otherwise the shard could seem to exist after its merge.
+            repository.write(end.object(), out -> {});
+            shardEnd = end;
+        }
         repository.write(piece.name().object(), piece::writeTo);
         pending = null;
         if (stored != null) {
-            stored.add(piece.name());
+            stored.add(piece.name().object());
+            if (end != null) {
+                stored.add(end.object());
+            }
         }
         links.forEach((child, link) -> splits.linked(child, link.backup()));
         writtenRevision.accumulateAndGet(piece.writtenRevision(), Math::max);

@@ -13,6 +13,7 @@ import dev.varve.backup.format.BackupFile;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.PieceName;
+import dev.varve.backup.format.ShardEnd;
 import dev.varve.backup.format.ShardFolder;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.ProgressListener;
@@ -40,7 +41,8 @@ import org.jspecify.annotations.Nullable;
  * objects that nothing names. The next prune deletes them.
  *
  * <p>With shards, the backups of the root decide. A shard keeps the backups that these name, its link while one of
- * them precedes it, and its log from there on.
+ * them precedes it, and its log from there on. So a shard that was merged before all of them loses everything, and its
+ * end last.
  */
 public final class Prune {
 
@@ -171,7 +173,7 @@ public final class Prune {
                 cluster.isSharded() ? root.piecesBefore(kept, kept, cutoff) : oldPieces(root.catalog, kept, cutoff);
         for (Group group : groups.values()) {
             if (group.shard() != 0) {
-                group.follow(kept, cutoff);
+                group.follow(cluster, kept, cutoff);
             }
         }
         if (guard != null) {
@@ -232,6 +234,9 @@ public final class Prune {
         List<BackupName> backups = List.of();
         List<OldPieces> timelines = List.of();
 
+        /** The ends that are needless once their incarnation has no pieces. */
+        List<ShardEnd> ends = List.of();
+
         Group(Catalog catalog) throws IOException {
             this.catalog = catalog;
             this.damaged = ShardFolder.objects(catalog.repository().shard(), Prune.this.damaged);
@@ -263,12 +268,12 @@ public final class Prune {
         }
 
         /** Keeps what a shard needs for the kept backups of the root. */
-        void follow(List<Backup> ofRoot, Instant cutoff) throws IOException {
+        void follow(ClusterCatalog cluster, List<Backup> ofRoot, Instant cutoff) throws IOException {
             Set<BackupName> named = ofRoot.stream()
                     .flatMap(backup -> Stream.ofNullable(backup.shards().get(shard())))
                     .collect(Collectors.toSet());
             Set<Long> linked = ofRoot.stream()
-                    .filter(backup -> !backup.shards().containsKey(shard()))
+                    .filter(backup -> !backup.shards().containsKey(shard()) && cluster.mayLeadThrough(backup, shard()))
                     .map(Backup::incarnation)
                     .collect(Collectors.toCollection(HashSet::new));
             List<Backup> kept = catalog.backups().stream()
@@ -290,6 +295,9 @@ public final class Prune {
                     .filter(name -> read.contains(name) ? !stay.contains(name) : !linked.contains(name.incarnation()))
                     .toList();
             keepFilesOf(kept);
+            ends = catalog.lineage().ends().stream()
+                    .filter(end -> !linked.contains(end.incarnation()) && !hasBackup(kept, end.incarnation()))
+                    .toList();
             // A stale listing may hide the link, and the pieces that follow it must stay then.
             kept.stream().filter(Backup::isLink).forEach(link -> linked.remove(link.incarnation()));
             timelines = piecesBefore(kept, ofRoot, cutoff).stream()
@@ -344,6 +352,11 @@ public final class Prune {
         for (OldPieces old : group.timelines) {
             delete(group, old);
         }
+        for (ShardEnd end : group.ends) {
+            if (guard != null && !hasPieces(group, end.incarnation())) {
+                delete(group, List.of(end.object()));
+            }
+        }
         if (guard != null) { // A missing file that no backup needs any more has left only its mark.
             DamageRecord.remove(
                     group.objects(),
@@ -355,6 +368,17 @@ public final class Prune {
                         DamageRecord.gaps(group.damaged, old.timeline().name(), old.lastIndex()));
             }
         }
+    }
+
+    private static boolean hasPieces(Group group, long incarnation) throws IOException {
+        for (Timeline timeline : Timeline.list(group.objects())) {
+            for (long first : timeline.name().incarnation() == incarnation ? timeline.groups() : List.<Long>of()) {
+                if (!timeline.pieces(first).isEmpty()) {
+                    return true;
+                }
+            }
+        }
+        return false;
     }
 
     /** Also keeps each backup that a piece may continue which could not be read, until a verification has marked it. */

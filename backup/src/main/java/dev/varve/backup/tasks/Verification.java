@@ -2,6 +2,7 @@ package dev.varve.backup.tasks;
 
 import dev.varve.backup.catalog.Catalog;
 import dev.varve.backup.catalog.ClusterCatalog;
+import dev.varve.backup.catalog.Lineage;
 import dev.varve.backup.catalog.Moments;
 import dev.varve.backup.catalog.StoredPiece;
 import dev.varve.backup.catalog.Timeline;
@@ -12,6 +13,7 @@ import dev.varve.backup.format.DamagedObjectException;
 import dev.varve.backup.format.EntryMark;
 import dev.varve.backup.format.Piece;
 import dev.varve.backup.format.PieceName;
+import dev.varve.backup.format.ShardEnd;
 import dev.varve.backup.format.ShardFolder;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
@@ -78,7 +80,10 @@ public final class Verification {
     private OpenRepository repository;
 
     /** The links that the splits in the archives call for, by the ids of their shards. */
-    private final Map<Integer, Set<BackupName>> links = new TreeMap<>();
+    private final Map<Integer, Set<Backup>> links = new TreeMap<>();
+
+    /** Likewise the ends that the merges call for. */
+    private final Map<Integer, Set<ShardEnd>> ends = new TreeMap<>();
 
     /** By whole names. */
     private final Map<String, DamagedObjectException> damage = new TreeMap<>();
@@ -236,8 +241,13 @@ public final class Verification {
                 read(piece.name().object(), piece.sizeBytes(), () -> {
                     Piece contents = repository.piece(piece.name());
                     contents.links(repository.shard())
-                            .forEach((child, link) -> links.computeIfAbsent(child, _ -> new TreeSet<>())
-                                    .add(link.backup().name()));
+                            .forEach((child, link) -> links.computeIfAbsent(child, _ -> new HashSet<>())
+                                    .add(link.backup()));
+                    ShardEnd end = contents.end(repository.shard());
+                    if (end != null) {
+                        ends.computeIfAbsent(repository.shard(), _ -> new HashSet<>())
+                                .add(end);
+                    }
                     chain.checkContents(contents);
                 });
                 until = Times.later(until, piece.name().until());
@@ -319,11 +329,15 @@ public final class Verification {
         return damage.containsKey(ShardFolder.path(repository.shard(), object));
     }
 
-    /** Notes the missing descriptions, links and logs of shards, unless a prune has deleted their backups meanwhile. */
+    /** Notes the missing descriptions, links, ends and logs of shards, unless a prune has deleted their backups. */
     private void checkAcrossGroups(ClusterCatalog catalog) throws IOException {
         Map<Integer, List<BackupName>> listed = new HashMap<>();
         for (int child : links.keySet()) {
             listed.put(child, root.shard(child).backupNames());
+        }
+        Map<Integer, List<ShardEnd>> listedEnds = new HashMap<>();
+        for (int shard : ends.keySet()) {
+            listedEnds.put(shard, Lineage.read(root.shard(shard)).ends());
         }
         List<BackupName> names = root.backupNames();
         for (Backup backup : catalog.root().backups()) {
@@ -333,11 +347,32 @@ public final class Verification {
             Stream.ofNullable(catalog.incomplete().get(backup.name())).forEach(this::add);
             links.forEach((child, called) -> called.stream()
                     .filter(link -> link.incarnation() == backup.incarnation()
-                            && !backup.shards().containsKey(child))
+                            && !backup.shards().containsKey(child)
+                            && firstRevision(catalog, backup, link.parent()) < link.revision())
+                    .map(Backup::name)
                     .filter(link -> !listed.getOrDefault(child, List.of()).contains(link))
                     .forEach(link ->
                             add(DamagedObjectException.missing(link.object()).in(child))));
+            ends.forEach((shard, called) -> called.stream()
+                    .filter(end -> end.incarnation() == backup.incarnation()
+                            && firstRevision(catalog, backup, shard) != Long.MAX_VALUE)
+                    .filter(end -> !listedEnds.getOrDefault(shard, List.of()).contains(end))
+                    .forEach(end ->
+                            add(DamagedObjectException.missing(end.object()).in(shard))));
         }
+    }
+
+    /** Returns the revision from which a backup has the history of a group; the largest number if it has none. */
+    private static long firstRevision(ClusterCatalog catalog, Backup backup, int shard) {
+        BackupName named = shard == 0 ? backup.name() : backup.shards().get(shard);
+        return named != null
+                ? named.revision()
+                : catalog.starts().stream()
+                        .filter(start -> start.backup().equals(backup))
+                        .flatMap(start -> Stream.ofNullable(start.track(shard)))
+                        .mapToLong(track -> track.first().revision())
+                        .findAny()
+                        .orElse(Long.MAX_VALUE);
     }
 
     /** Returns the intended times that none of the periods covers, oldest first. */

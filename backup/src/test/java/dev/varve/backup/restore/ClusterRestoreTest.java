@@ -19,8 +19,11 @@ import dev.varve.backup.tasks.BackupRun;
 import dev.varve.backup.tasks.Destination;
 import dev.varve.backup.tasks.Drill;
 import dev.varve.backup.tasks.ShardedStores;
+import dev.varve.backup.tasks.ShardedStores.Merging.Step;
 import dev.varve.backup.tasks.TaskContext;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.GoneShards;
+import dev.varve.commands.shards.PinRow;
 import dev.varve.commands.shards.RestoredRow;
 import dev.varve.storage.Order;
 import dev.varve.storage.Store;
@@ -31,6 +34,8 @@ import dev.varve.storage.files.NodeRestore;
 import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.versions.RangeItem;
+import dev.varve.storage.versions.RangeReader;
 import dev.varve.testkit.CheckedStore;
 import dev.varve.testkit.SimulatedClock;
 import dev.varve.testkit.SimulatedEnvironment;
@@ -57,6 +62,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Restores of a cluster with shards onto simulated machines, compared with the model of its writes. */
 @Timeout(600)
@@ -158,6 +164,7 @@ class ClusterRestoreTest {
                     StateMachine state = store.state();
                     assertThat(store.incarnation()).isEqualTo(result.incarnation());
                     assertThat(SystemTable.ATTEMPTS.isEmpty(state)).isTrue();
+                    assertThat(SystemTable.INTAKE.isEmpty(state)).isTrue();
                     SystemTable.SHARDS.values(state).forEach(row -> listed.add(RestoredRow.descriptorIn(row)));
                     SystemTable.DESCRIPTORS.values(state).stream()
                             .map(Descriptor::decode)
@@ -238,6 +245,70 @@ class ClusterRestoreTest {
         }
         assertThat(restore(Moment.LATEST)).isEqualTo(cluster.expected(Long.MAX_VALUE));
         assertThat(notes).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, 2})
+    @Tag("proof")
+    void aRestoreHasAWholeMergeOrNothingOfIt(int target) throws IOException {
+        start();
+        cluster.split("t");
+        ShardedStores.Merging merging = requireNonNull(cluster.beginMerge(target, 3 - target));
+        merging.upTo(Step.COPY);
+        write();
+        merging.upTo(Step.DECIDE);
+        long beforeFinish = write();
+        long merge = merging.finish();
+        long afterFinish = write();
+        archive();
+        archive();
+
+        for (long revision : List.of(merge - 1, merge, beforeFinish, afterFinish)) {
+            assertThat(restore(revision(revision))).as("at %d", revision).isEqualTo(cluster.expected(revision));
+        }
+        cluster.delete(1);
+        cluster.delete(2);
+        Backup later =
+                BackupCreation.create(destination, sources, WORK, context).backup();
+        assertThat(restore(new Moment.OfBackup(later.name()))).isEqualTo(cluster.expected(afterFinish));
+        assertThat(notes).isEmpty();
+    }
+
+    @Test
+    @Tag("proof")
+    void theCatalogueHasThePinsOfItsBoundariesAndFromLevel9OnTheGoneIds() throws IOException {
+        start();
+        cluster.split("t");
+        cluster.pin("m");
+        cluster.pin("t");
+        long early = write();
+        long merge = cluster.merge(1, 2);
+        write();
+        archive();
+        archive();
+
+        assertThat(pinsAndGoneIds(early)).containsExactly("m", "t");
+        assertThat(pinsAndGoneIds(merge - 1)).containsExactly("m", "t", "[]");
+        assertThat(pinsAndGoneIds(merge)).containsExactly("t", "[1-2]");
+    }
+
+    private List<String> pinsAndGoneIds(long revision) throws IOException {
+        SimulatedEnvironment target = newMachine();
+        restore(target, RestoreOptions.to(revision(revision)), new NewCluster(NODES, "x", "id"));
+        List<String> found = new ArrayList<>();
+        for (Path path : NodeRestore.stores(target.environment(), DATA)) {
+            try (Store store = Store.member(path, SMALL, target.environment(), () -> new Founding("", 0, false));
+                    RangeReader pins = SystemTable.PINS.rows(store.state())) {
+                for (RangeItem pin = pins.next(); pin != null; pin = pins.next()) {
+                    found.add(new String(PinRow.boundary(pin.key()), UTF_8));
+                }
+                StateMachine.Found gone = store.state().get(Frames.SYSTEM, GoneShards.key(), Long.MAX_VALUE, false);
+                if (gone != null) {
+                    found.add(GoneShards.decode(gone.value()).toString());
+                }
+            }
+        }
+        return found;
     }
 
     @Test

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.backup.format.BackupException;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Merge;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -62,6 +63,28 @@ class ShardRangesTest {
     void aShardToWhichNoSplitLeadsIsRefused() {
         assertThatThrownBy(() -> find(List.of(1, 2, 5), ROOT, ONE_AT_M))
                 .isInstanceOf(BackupException.class)
-                .hasMessageContaining("it has the shards [1, 2, 5], but their splits lead to [1, 2]");
+                .hasMessageContaining("no split or merge leads to shard 5");
+    }
+
+    @Test
+    void aMergeAfterTheMomentIsTakenBack() throws IOException {
+        Descriptor three = child(ONE_AT_F);
+        Merge merge = TWO_AT_T.mergeWith(three, 5);
+        Descriptor[] catalogue = {
+            ROOT, ONE_AT_F, TWO_AT_T.retiredAsTarget(merge, List.of()), three.retiredAsSource(merge.at(9))
+        };
+
+        assertThat(find(List.of(1, 2, 3, 4), catalogue)).containsExactly(ONE_AT_F, three, TWO_AT_T, child(TWO_AT_T));
+        assertThat(find(List.of(1, 4, 5), catalogue)).containsExactly(ONE_AT_F, merge.first(), child(TWO_AT_T));
+        assertThat(replayed).isEmpty();
+        assertThatThrownBy(() -> find(List.of(1, 2, 4, 5), catalogue)).hasMessageContaining("overlap or leave a gap");
+        assertThatThrownBy(() -> find(List.of(4, 5), catalogue)).hasMessageContaining("has the first keys");
+    }
+
+    @Test
+    void aMergedShardKeepsItsPartnersWhenItsSplitIsTakenBack() throws IOException {
+        Descriptor merged = TWO.mergeWith(child(ONE_AT_F), 5).first();
+
+        assertThat(find(List.of(1, 5), ROOT, ONE_AT_F, split(merged, "t", 6))).containsExactly(ONE_AT_F, merged);
     }
 }

@@ -29,6 +29,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.OptionalLong;
 import java.util.Random;
 import java.util.TreeMap;
@@ -37,8 +38,8 @@ import java.util.stream.Stream;
 
 /**
  * One seed of the model test with shards. Several commands work on a bucket at once, one call at a time. Between their
- * calls, the seed enables shards, splits and moves them, takes steps of writes across them, stops nodes, loses logs,
- * kills commands, and makes the bucket misbehave. Two rules hold after every change of the bucket:
+ * calls, the seed enables shards, splits, merges, moves and deletes them, takes steps of writes across them, stops
+ * nodes, loses logs, kills commands, and makes the bucket misbehave. Two rules hold after every change of the bucket:
  *
  * <ol>
  *   <li>The first, the last and a random revision of each period restore exactly.
@@ -61,6 +62,7 @@ final class ShardedSimulation implements AutoCloseable {
     private final Interleaving commands = new Interleaving();
     private final List<Interleaving.Actor> runs = new ArrayList<>();
     private final List<ShardedStores.Spanning> unfinished = new ArrayList<>();
+    private final List<ShardedStores.Merging> merges = new ArrayList<>();
     private final List<String> trace = new ArrayList<>();
 
     /** The revisions that were reported as safe, each with a time at which it was the newest state. */
@@ -164,8 +166,10 @@ final class ShardedSimulation implements AutoCloseable {
         if (choice < 25) {
             Stream.ofNullable(cluster.begin(changes())).forEach(unfinished::add);
             advanceWrites();
-        } else if (choice < 55) {
+        } else if (choice < 45) {
             advanceWrites();
+        } else if (choice < 55) {
+            merge();
         } else if (choice < 62) {
             split();
         } else if (choice < 66) {
@@ -197,12 +201,39 @@ final class ShardedSimulation implements AutoCloseable {
         if (random.nextInt(3) == 0) {
             split();
         }
+        if (random.nextInt(3) == 0) {
+            merge();
+        }
         trace.add("move");
         cluster.move(any(cluster.groups()));
         pass(Duration.ofSeconds(random.nextInt(15)));
     }
 
+    /** Begins a merge, or deletes a retired shard whether or not a command still needs it. */
+    private void merge() throws IOException {
+        List<Integer> shards = cluster.present();
+        if (merges.isEmpty() && shards.size() > 1 && random.nextBoolean()) {
+            int lower = random.nextInt(shards.size() - 1);
+            int target = random.nextInt(2);
+            trace.add("merge " + shards.subList(lower, lower + 2));
+            merges.add(Objects.requireNonNull(
+                    cluster.beginMerge(shards.get(lower + target), shards.get(lower + 1 - target))));
+        } else {
+            int shard = any(cluster.groups());
+            if (cluster.delete(shard)) {
+                trace.add("delete " + shard);
+            }
+        }
+        advanceWrites();
+    }
+
     private void advanceWrites() throws IOException {
+        for (int left = random.nextInt(5); left > 0 && !merges.isEmpty(); left--) {
+            trace.add("a step of the merge");
+            if (!merges.getFirst().step()) {
+                merges.clear();
+            }
+        }
         for (ShardedStores.Spanning write : List.copyOf(unfinished)) {
             for (int left = random.nextInt(4); left > 0 && unfinished.contains(write); left--) {
                 if (!write.step()) {
@@ -216,7 +247,7 @@ final class ShardedSimulation implements AutoCloseable {
         if (cluster.groups().size() == 1 && unfinished.isEmpty()) {
             trace.add("enable");
             cluster.enable();
-        } else if (cluster.groups().size() <= SHARDS_MAX && cluster.split(key())) {
+        } else if (cluster.present().size() < SHARDS_MAX && cluster.split(key())) {
             trace.add("split");
         }
     }
@@ -314,7 +345,7 @@ final class ShardedSimulation implements AutoCloseable {
         commands.running().forEach(Interleaving.Actor::kill);
         faultUntil = 0;
         cluster.members().forEach(member -> member.down = false);
-        while (!unfinished.isEmpty()) {
+        while (!unfinished.isEmpty() || !merges.isEmpty()) {
             advanceWrites();
         }
         cluster.groups().forEach(cluster::keepLog);

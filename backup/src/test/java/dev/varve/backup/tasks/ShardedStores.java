@@ -15,6 +15,10 @@ import dev.varve.backup.source.StoreSource;
 import dev.varve.backup.source.UnavailableException;
 import dev.varve.commands.shards.DecisionRow;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Intake;
+import dev.varve.commands.shards.Merge;
+import dev.varve.commands.shards.MergePlan;
+import dev.varve.commands.shards.PinRow;
 import dev.varve.commands.shards.PreparedRow;
 import dev.varve.storage.Cursor;
 import dev.varve.storage.KeyRange;
@@ -52,6 +56,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -63,6 +68,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.IntConsumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -96,6 +102,11 @@ public final class ShardedStores implements AutoCloseable {
     private final List<Member> members = new ArrayList<>();
     private int attempts;
 
+    /** The last id that a merge has reserved. */
+    private int lastMerged;
+
+    private int hidden;
+
     /** The holds that are not released. */
     int openHolds;
 
@@ -114,6 +125,15 @@ public final class ShardedStores implements AutoCloseable {
         int moves;
 
         boolean logIsGone;
+
+        /** The merge in which the shard has a part, until the root has listed its result. */
+        @Nullable
+        Merging merging;
+
+        /** The revision of the prepared row of a frozen source; otherwise 0. */
+        long frozenAt;
+
+        boolean isGone;
 
         /** The node that has the entries which the leader lacks; -1 if there is none. */
         int follower = -1;
@@ -139,7 +159,7 @@ public final class ShardedStores implements AutoCloseable {
             long limit = prepared.stream()
                     .mapToLong(each -> each.prepares.getOrDefault(this, Long.MAX_VALUE))
                     .min()
-                    .orElse(RevisionFrame.SETTLES_ALL);
+                    .orElse(frozenAt == 0 ? RevisionFrame.SETTLES_ALL : frozenAt);
             RevisionFrame stamp = new RevisionFrame(
                     Math.max(now, floor + 1),
                     limit == Long.MAX_VALUE && !prepared.isEmpty() ? RevisionFrame.SETTLES_NOTHING : limit);
@@ -206,7 +226,7 @@ public final class ShardedStores implements AutoCloseable {
     }
 
     private Group groupOf(String key) {
-        return groups.values().stream()
+        return groups.descendingMap().values().stream() // A frozen source still names its keys.
                 .filter(group -> group.descriptor.has(bytes(key)))
                 .findFirst()
                 .orElseThrow();
@@ -217,9 +237,23 @@ public final class ShardedStores implements AutoCloseable {
         return members;
     }
 
-    /** The ids of the root and the shards. */
+    /** The ids of the root and the shards that are not gone. */
     public List<Integer> groups() {
-        return List.copyOf(groups.keySet());
+        return groups.keySet().stream().filter(id -> !group(id).isGone).toList();
+    }
+
+    /** The shards that have keys, in the order of these. */
+    List<Integer> present() {
+        return groups.tailMap(1).values().stream()
+                .map(group -> group.descriptor)
+                .filter(shard -> !shard.isRetired())
+                .sorted(Comparator.comparing(shard -> Descriptor.start(shard.range()), Arrays::compareUnsigned))
+                .map(Descriptor::id)
+                .toList();
+    }
+
+    private int nextId() {
+        return Math.max(groups.lastKey(), lastMerged) + 1;
     }
 
     /** Enables shards, and trims. */
@@ -232,6 +266,7 @@ public final class ShardedStores implements AutoCloseable {
         Group parent = groupOf(key);
         boolean possible = parent.descriptor.isSharded()
                 && parent.prepared.isEmpty()
+                && parent.merging == null
                 && !Arrays.equals(Descriptor.start(parent.descriptor.range()), bytes(key));
         if (possible) {
             split(parent, bytes(key));
@@ -240,17 +275,177 @@ public final class ShardedStores implements AutoCloseable {
     }
 
     private void split(Group parent, byte @Nullable [] key) throws IOException {
-        int id = groups.lastKey() + 1;
+        int id = nextId();
         Descriptor after = parent.descriptor.split(key, id, List.of(parent.store.nodeId()));
         Descriptor first = after.first(after.children().getLast());
         parent.write(new SplitMark(id, null).addTo(first.addTo(after.addTo(new FrameEncoder(0)))), 0);
         parent.descriptor = after;
+        Group child = link(parent, first);
+        trim(parent);
+        trim(child);
+    }
+
+    private Group link(Group parent, Descriptor first) throws IOException {
         parent.store.state().linkChild(new ShardDirectories(parent.disk.environment(), DATA));
         Group child = new Group(parent.disk, first, parent.leader);
         child.term = parent.term;
-        groups.put(id, child);
-        trim(parent);
-        trim(child);
+        groups.put(first.id(), child);
+        return child;
+    }
+
+    /** Pins a boundary in the root. */
+    public void pin(String key) throws IOException {
+        group(0).write(
+                        add(new FrameEncoder(0), FrameKind.PUT, Frames.SYSTEM, PinRow.key(bytes(key)), new byte[] {1}),
+                        0);
+    }
+
+    /** Takes all steps of a merge, and returns its revision. */
+    public long merge(int target, int source) throws IOException {
+        return Objects.requireNonNull(beginMerge(target, source)).finish();
+    }
+
+    /** Returns a merge of two neighbours whose steps are still to be taken; null if one has a part in another. */
+    public @Nullable Merging beginMerge(int target, int source) {
+        boolean free = group(target).merging == null && group(source).merging == null;
+        return free ? new Merging(group(target), group(source)) : null;
+    }
+
+    /** Deletes the replicas of a shard. Returns false if it is not retired, or its merge is not listed. */
+    public boolean delete(int shard) {
+        Group group = group(shard);
+        group.isGone = group.descriptor.isRetired() && group.merging == null;
+        return group.isGone;
+    }
+
+    /** A merge, with the rows that the real one writes. */
+    public final class Merging {
+
+        /** The last step that was taken. */
+        public enum Step {
+            NONE,
+            OPEN,
+            COPY,
+            PREPARE,
+            DECIDE,
+            FINISH,
+            LIST
+        }
+
+        private final Group target;
+        private final Group source;
+        private final Merge merge;
+        private final Intake intake;
+        private final byte[] row =
+                ByteBuffer.allocate(5).put(PreparedRow.KIND).putInt(++attempts).array();
+        private Step last = Step.NONE;
+        private long revision;
+
+        private Merging(Group target, Group source) {
+            this.target = target;
+            this.source = source;
+            lastMerged = nextId();
+            this.merge = target.descriptor.mergeWith(source.descriptor, lastMerged);
+            MergePlan plan = new MergePlan(attempts, lastMerged, target.descriptor.version(), source.descriptor, 0);
+            this.intake = new Intake(plan, true, Intake.Position.START, 0, 0);
+            target.merging = this;
+            source.merging = this;
+        }
+
+        /** True while clients cannot write a key. */
+        private boolean locks(String key) {
+            return last == Step.PREPARE && merge.range().contains(bytes(key));
+        }
+
+        /** Takes the steps up to one. */
+        public Merging upTo(Step step) throws IOException {
+            while (last.compareTo(step) < 0) {
+                var _ = step();
+            }
+            return this;
+        }
+
+        /** Takes the remaining steps, and returns the revision of the merge. */
+        public long finish() throws IOException {
+            return upTo(Step.LIST).revision;
+        }
+
+        /** Takes the next step, unless it must wait for a write across shards. Returns true if a step is left. */
+        public boolean step() throws IOException {
+            switch (last) {
+                case NONE -> {
+                    for (Group group : List.of(group(0), target, source)) {
+                        group.write(ClusterLevel.row(ClusterLevel.VERSION_0_5), 0);
+                    }
+                    target.write(withoutCopy(), 0);
+                    last = Step.OPEN;
+                }
+                case OPEN -> {
+                    copy();
+                    last = Step.COPY;
+                }
+                case COPY -> {
+                    if (target.prepared.isEmpty() && source.prepared.isEmpty()) {
+                        prepare();
+                    }
+                }
+                case PREPARE -> decide();
+                case DECIDE -> finishSource();
+                case FINISH -> {
+                    trim(group(merge.merged()));
+                    Stream.of(target, source, group(merge.merged())).forEach(group -> group.merging = null);
+                    last = Step.LIST;
+                }
+                case LIST -> {}
+            }
+            return last != Step.LIST;
+        }
+
+        private FrameEncoder withoutCopy() {
+            byte[] end = merge.sourceRange().end();
+            return add(
+                    intake.addTo(new FrameEncoder(0)),
+                    FrameKind.RANGE_DELETE,
+                    Frames.USER,
+                    Descriptor.start(merge.sourceRange()),
+                    end == null ? new byte[0] : end);
+        }
+
+        private void copy() throws IOException {
+            FrameEncoder page = withoutCopy();
+            try (Cursor keys = source.store.range(merge.sourceRange())) {
+                while (keys.next()) {
+                    page.put(false, Frames.USER, keys.key(), keys.value(), 0, 0, keys.revision());
+                }
+            }
+            target.write(page, 0);
+        }
+
+        private void prepare() throws IOException {
+            source.frozenAt = source.store.revision();
+            source.frozenAt = source.write(add(new FrameEncoder(0), FrameKind.PUT, Frames.SYSTEM, row, new byte[1]), 0);
+            copy();
+            last = Step.PREPARE;
+        }
+
+        private void decide() throws IOException {
+            Descriptor retired = target.descriptor.retiredAsTarget(merge, List.of(target.store.nodeId()));
+            FrameEncoder frames = Intake.addDelete(merge.first().addTo(retired.addTo(new FrameEncoder(0))));
+            revision = target.write(new SplitMark(merge.merged(), null).addTo(frames), source.frozenAt);
+            target.descriptor = retired;
+            Group merged = link(target, merge.first());
+            merged.merging = this;
+            merged.write(new FrameEncoder(0), 0); // The first entry of its leader.
+            last = Step.DECIDE;
+        }
+
+        private void finishSource() throws IOException {
+            source.descriptor = source.descriptor.retiredAsSource(merge.at(revision));
+            source.frozenAt = 0;
+            FrameEncoder frames = CommitRevision.add(source.descriptor.addTo(new FrameEncoder(0)), revision);
+            source.write(add(frames, FrameKind.DELETE, Frames.SYSTEM, row, new byte[0]), revision);
+            last = Step.FINISH;
+        }
     }
 
     private static void trim(Group group) throws IOException {
@@ -367,6 +562,9 @@ public final class ShardedStores implements AutoCloseable {
         boolean locked = groups.values().stream()
                 .flatMap(group -> group.prepared.stream())
                 .anyMatch(other -> !Collections.disjoint(other.changes.keySet(), changes.keySet()));
+        locked |= groups.values().stream()
+                .flatMap(group -> Stream.ofNullable(group.merging))
+                .anyMatch(merging -> changes.keySet().stream().anyMatch(merging::locks));
         return locked ? null : new Spanning(new TreeMap<>(changes));
     }
 
@@ -453,14 +651,30 @@ public final class ShardedStores implements AutoCloseable {
 
     /** True if a key belonged to a group when only some groups existed. */
     boolean owns(int shard, String key, Set<Integer> existing) {
-        Group owner = group(0);
-        while (true) {
-            Descriptor.Child child = owner.descriptor.childWith(bytes(key));
-            if (child == null || !existing.contains(child.id())) {
-                return owner.descriptor.id() == shard;
-            }
-            owner = group(child.id());
-        }
+        return shard
+                == groups.tailMap(1).values().stream()
+                        .map(group -> group.descriptor)
+                        .filter(each -> existing.contains(each.id()))
+                        .filter(each -> Arrays.compareUnsigned(Descriptor.start(each.lastRange()), bytes(key)) <= 0)
+                        .max(Comparator.comparing(each -> Descriptor.start(each.lastRange()), Arrays::compareUnsigned))
+                        .map(Descriptor::id)
+                        .orElse(0);
+    }
+
+    /** Lets the root leave a shard out of its list; 0 for none. */
+    void hide(int shard) {
+        hidden = shard;
+    }
+
+    /** The shards in the root's catalogue. It has the partners of a merge until its last step. */
+    private List<Integer> listed() {
+        return groups.tailMap(1).values().stream()
+                .filter(group -> group.merging == null
+                        ? !group.descriptor.isRetired()
+                        : group.merging.merge.merged() != group.descriptor.id())
+                .map(group -> group.descriptor.id())
+                .filter(id -> id != hidden)
+                .toList();
     }
 
     @Override
@@ -520,6 +734,9 @@ public final class ShardedStores implements AutoCloseable {
             var _ = reach(shard, false);
             beforeHold.accept(shard);
             Group group = group(shard);
+            if (group.isGone) {
+                throw new HoldEndedException("The shard is gone.");
+            }
             Map<String, String> keys = new TreeMap<>();
             try (Cursor cursor = group.store.range(KeyRange.all())) {
                 while (cursor.next()) {
@@ -538,11 +755,19 @@ public final class ShardedStores implements AutoCloseable {
                 }
                 openHolds++;
                 List<Integer> known = shard == 0
-                        ? List.copyOf(groups.tailMap(1).keySet())
+                        ? listed()
                         : group.descriptor.children().stream()
                                 .map(Descriptor.Child::id)
                                 .toList();
-                return new Copy(this, shard, group.moves, hold.state(), Times.micros(clock.instant()), known, contents);
+                return new Copy(
+                        this,
+                        shard,
+                        group.moves,
+                        hold.state(),
+                        Times.micros(clock.instant()),
+                        known,
+                        shard == 0 ? null : group.descriptor,
+                        contents);
             }
         }
 
@@ -555,7 +780,10 @@ public final class ShardedStores implements AutoCloseable {
         public LogAnswer log(int shard, long afterIndex, boolean raise) throws IOException {
             Group group = reach(shard, true);
             long now = Times.micros(clock.instant());
-            if (raise && group.descriptor.isSharded()) {
+            if (group.isGone) {
+                throw new LogGoneException("The shard is gone.");
+            }
+            if (raise && group.descriptor.isSharded() && !group.descriptor.isRetired() && group.frozenAt == 0) {
                 group.write(new FrameEncoder(0), 0);
             }
             Log log = group.store.state().log();
@@ -574,7 +802,7 @@ public final class ShardedStores implements AutoCloseable {
         public LogAnswer staleLog(int shard, long afterIndex) throws IOException {
             var _ = reach(0, false);
             Group group = groups.get(shard);
-            if (group == null || group.follower != number) {
+            if (group == null || group.isGone || group.follower != number) {
                 throw new UnavailableException(
                         UnavailableException.Reason.NO_REPLICA, address() + " has no replica.", null);
             }
@@ -613,6 +841,7 @@ public final class ShardedStores implements AutoCloseable {
             ManifestState state,
             long wallMicros,
             List<Integer> shards,
+            @Nullable Descriptor descriptor,
             Map<BackupFile, byte[]> contents)
             implements Hold {
 
@@ -629,7 +858,8 @@ public final class ShardedStores implements AutoCloseable {
         @Override
         public InputStream read(BackupFile file, long offset) throws IOException {
             try {
-                if (member.reach(shard, false).moves != moves) {
+                Group group = member.reach(shard, false);
+                if (group.moves != moves || group.isGone) {
                     throw new HoldEndedException("The replica has moved, and has come back.");
                 }
             } catch (UnavailableException e) {

@@ -13,6 +13,7 @@ import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Usage;
 import dev.varve.client.ClientOptions;
 import dev.varve.client.VarveClient;
+import dev.varve.commands.shards.Descriptor;
 import dev.varve.protocol.BackupHold;
 import dev.varve.protocol.BackupLog;
 import dev.varve.protocol.BackupProgress;
@@ -21,6 +22,7 @@ import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.RepositoryStatus;
 import dev.varve.protocol.Routes;
+import dev.varve.storage.StoreException;
 import dev.varve.storage.format.Checksum;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
@@ -209,8 +211,11 @@ public final class NodeSource implements BackupSource {
                     files,
                     answer.wallMicros(),
                     answer.clusterMicros(),
-                    answer.shards());
-        } catch (IOException | IllegalArgumentException | IndexOutOfBoundsException e) {
+                    answer.shards(),
+                    answer.descriptor().isEmpty()
+                            ? null
+                            : Descriptor.decode(Base64.getDecoder().decode(answer.descriptor())));
+        } catch (IOException | IllegalArgumentException | IndexOutOfBoundsException | StoreException e) {
             BackupException failure = new BackupException(
                     "The checkpoint of " + address() + " cannot be read: " + e.getMessage()
                             + ". If the server is newer than this command, use the command of its version.",
@@ -370,7 +375,8 @@ public final class NodeSource implements BackupSource {
             List<BackupFile> files,
             long wallMicros,
             long clusterMicros,
-            List<Integer> shards)
+            List<Integer> shards,
+            @Nullable Descriptor descriptor)
             implements Hold {
 
         @Override

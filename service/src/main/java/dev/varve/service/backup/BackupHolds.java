@@ -1,6 +1,7 @@
 package dev.varve.service.backup;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.shards.Descriptor;
 import dev.varve.protocol.BackupHold;
 import dev.varve.service.ServiceException;
 import dev.varve.service.ServiceException.Kind;
@@ -8,6 +9,7 @@ import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.files.ShippedState.ShippedFile;
 import dev.varve.storage.format.Checksum;
+import dev.varve.storage.format.Frames;
 import dev.varve.storage.manifest.ManifestEdit;
 import dev.varve.storage.manifest.ManifestState;
 import java.io.IOException;
@@ -86,7 +88,8 @@ final class BackupHolds {
         making.add(shard);
     }
 
-    private static BackupHold describe(String id, HeldFiles held, StateMachine state, List<Integer> known) {
+    private static BackupHold describe(String id, HeldFiles held, StateMachine state, List<Integer> known)
+            throws IOException {
         ManifestState manifest = held.contents().state();
         Set<Integer> shards = new TreeSet<>(known);
         ManifestEdit.Split split = manifest.split();
@@ -96,6 +99,9 @@ final class BackupHolds {
         ByteBuffer encoded = manifest.encode();
         byte[] edits = new byte[encoded.remaining()];
         encoded.get(edits);
+        StateMachine.Found descriptor = state.shard() == 0
+                ? null
+                : state.get(Frames.SYSTEM, Descriptor.key(state.shard()), Long.MAX_VALUE, false);
         return new BackupHold(
                 id,
                 manifest.madeCheckpoint().revision(),
@@ -108,7 +114,8 @@ final class BackupHolds {
                         .map(file -> new BackupHold.File(
                                 file.name().toString(), file.sizeBytes(), held.modifiedMicros(file.name())))
                         .toList(),
-                List.copyOf(shards));
+                List.copyOf(shards),
+                descriptor == null ? "" : Base64.getEncoder().encodeToString(descriptor.value()));
     }
 
     /** Counts as a use of a hold. Never blocks. */

@@ -95,7 +95,7 @@ public final class BackupService {
      */
     public CompletableFuture<BackupHold> hold(
             Caller caller, @Nullable Integer shard, boolean stale, long bytesPerSecond, long deadlineNanos) {
-        Replica replica = replica(caller, shard);
+        Replica replica = replica(caller, shard, Kind.HOLD_ENDED);
         Supplier<BackupHold> hold = () -> holds.add(
                 replica.store().state(), rate.pace(bytesPerSecond), shard == null ? null : () -> shards(replica));
         CompletableFuture<BackupHold> audited = new CompletableFuture<>();
@@ -150,7 +150,7 @@ public final class BackupService {
      */
     public CompletableFuture<BackupBody> log(
             Caller caller, @Nullable Integer shard, long from, boolean raise, long deadlineNanos) {
-        Replica replica = replica(caller, shard);
+        Replica replica = replica(caller, shard, Kind.ARCHIVE_BEHIND);
         requireLeader(replica);
         long wallMicros = environment.wallMicros();
         CompletableFuture<BackupBody> result = new CompletableFuture<>();
@@ -173,12 +173,13 @@ public final class BackupService {
 
     /** Like {@link #log}, but any replica answers with the entries that it has applied. A new leader may lack them. */
     public CompletableFuture<BackupBody> staleLog(Caller caller, @Nullable Integer shard, long from) {
-        Replica replica = replica(caller, shard);
+        Replica replica = replica(caller, shard, Kind.ARCHIVE_BEHIND);
         long wallMicros = environment.wallMicros();
         return onPool(() -> ArchiveLog.read(replica.store(), caller.name(), from, wallMicros, shard != null));
     }
 
-    private Replica replica(Caller caller, @Nullable Integer shard) {
+    /** @param ifGone the failure for a shard that no node has any more */
+    private Replica replica(Caller caller, @Nullable Integer shard, Kind ifGone) {
         caller.require(Permission.BACKUP);
         ShardHost host = served.shards();
         if (shard == null && host != null && host.isSharded()) {
@@ -188,6 +189,11 @@ public final class BackupService {
             return served.replica();
         }
         ShardReplica replica = host == null ? null : host.replica(shard);
+        if (replica == null
+                && host != null
+                && Shards.of(served).map().catalogue().isGone(shard)) {
+            throw new ServiceException(ifGone, "shard " + shard + " is gone, and other shards have its keys");
+        }
         if (replica == null) {
             throw new ServiceException(Kind.NOT_LEADER, "this node has no replica of shard " + shard);
         }
