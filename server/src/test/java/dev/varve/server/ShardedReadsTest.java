@@ -9,6 +9,8 @@ import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.shards.AttemptId;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Merge;
 import dev.varve.commands.shards.PreparedKeys;
 import dev.varve.commands.shards.RecentWrites;
 import dev.varve.commands.shards.ShardReply;
@@ -683,6 +685,31 @@ class ShardedReadsTest {
         AttemptId attempt = nextAttempt();
         prepare(attempt, (ShardReply.Locked) lock(attempt, key, true), key);
         return attempt;
+    }
+
+    @Test
+    void nobodyReliesOnTheRevisionOfAFrozenSource() throws Exception {
+        int shard = cluster.shardOf("z");
+        String node = cluster.leader(shard);
+        String revision = "Varve-Min-Revision: " + get(node, "/v1/key?key=z").header("varve-revision");
+        AttemptId attempt = nextAttempt();
+        ShardReply.Locked locked = (ShardReply.Locked) lock(attempt, "zz", true);
+        Descriptor source = locked.descriptor();
+        Descriptor target = cluster.shards(node).map().shardWith(bytes("g")).descriptor();
+        Descriptor retired =
+                source.retiredAsSource(new Merge(99, target.id(), target.range(), shard, source.range(), 0));
+        String line = "GET /v1/key?key=z&consistency=stale";
+        try {
+            assertThat(call("z", new ShardRequest.Prepare(attempt, locked.lock(), Slice.EMPTY, 9, retired)))
+                    .isInstanceOf(ShardReply.Done.class);
+
+            assertThat(get(node, "/v1/key?key=z&consistency=stale").text()).isEqualTo("z");
+            assertThat(exchange(node, line, revision).text()).contains("for more than two seconds");
+            assertThat(call("z", new ShardRequest.Raise(1))).isInstanceOf(ShardReply.Failed.class);
+        } finally {
+            var _ = call("z", new ShardRequest.Finish(attempt, ShardRequest.Finish.ABORTED));
+        }
+        assertThat(exchange(node, line, revision).text()).isEqualTo("z");
     }
 
     /** Its home is the shard in the middle. */

@@ -134,6 +134,25 @@ class MergeRowsTest {
     }
 
     @Test
+    void theBytesOfAPageAndItsRequestStayAsTheyAre() {
+        MergePlan plan = new MergePlan(3, 9, 2, source, 1);
+        Intake.Position position = new Intake.Position(5, 6, bytes("n"));
+        String positionBytes = "0000000000000005" + "0000000000000006" + "000000016e";
+        Slice changes = Slice.of(source.addTo(new FrameEncoder(0)), false);
+        byte[] request = new PageRequest(plan, position, 7).encode();
+        byte[] page = new PageReply.Page(changes, position, true, 7, new PageReply.Needs(9, 10, 11)).encode();
+
+        assertThat(hex(request)).isEqualTo(hex(plan.encode()) + positionBytes + "0000000000000007");
+        assertThat(hex(page))
+                .isEqualTo("01" + positionBytes + "01" + "0000000000000007" + "00000009" + "000000000000000a"
+                        + "000000000000000b" + "00000034" + hex(changes.frames()));
+        assertThat(PageRequest.decode(request).encode()).isEqualTo(request);
+        assertThat(PageReply.Page.decode(page).encode()).isEqualTo(page);
+        page[page.length - 1]++;
+        assertThatThrownBy(() -> PageReply.Page.decode(page)).hasMessageContaining("checksum");
+    }
+
+    @Test
     void plansAndStatusesTravel() {
         MergePlan plan = new MergePlan(3, 9, 2, source, 1);
         MergeStatus status = new MergeStatus(MergeStatus.State.READY, 1, 2, "slow");

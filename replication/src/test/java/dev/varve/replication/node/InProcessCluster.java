@@ -89,6 +89,9 @@ public final class InProcessCluster implements AutoCloseable {
     /** Runs on the thread that calls a disk, before that disk is locked. */
     volatile Runnable beforeDiskCall = () -> {};
 
+    /** Runs for each node that starts from now on, before its replicas do. */
+    volatile Consumer<ShardHost> install = host -> {};
+
     /** How long each sync takes on the disk of a node, if not no time at all. */
     private final Map<String, Long> syncNanos = new ConcurrentHashMap<>();
 
@@ -319,7 +322,8 @@ public final class InProcessCluster implements AutoCloseable {
                         threads.execute(task);
                     }
                 },
-                words -> {});
+                words -> {},
+                host -> install.accept(host));
     }
 
     public ClusterNode node(String name) {
