@@ -1,6 +1,7 @@
 package dev.varve.service.feeds;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Merge;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.storage.KeyRange;
@@ -14,6 +15,9 @@ import java.util.List;
 /**
  * The keys that a shard had at each revision. A split writes the descriptors of parent and child, and neither store
  * changes the row of the other one afterwards. So the revisions of these rows are those of the splits.
+ *
+ * <p>A merge is a split of its target, whose child also has the keys of the source. The retired source names the
+ * revision of that split in its descriptor. Its own log may have higher revisions, but no change of a key.
  *
  * @param born the revision of the split that made the shard; 0 for the root
  * @param splits the revisions at which the children of the descriptor were split off
@@ -52,14 +56,20 @@ record Lineage(Descriptor descriptor, long born, List<Long> splits) {
         return row.revision();
     }
 
-    /** Returns the revision of the first split that took one of these keys away, or the largest number. */
+    /** Returns the revision of the first split or merge that took one of these keys away, or the largest number. */
     long lost(KeyRange keys) {
         for (int i = 0; i < splits.size(); i++) {
             if (descriptor.children().get(i).range().overlaps(keys)) {
                 return splits.get(i);
             }
         }
-        return Long.MAX_VALUE;
+        return retiredAt();
+    }
+
+    /** Returns the revision of the merge whose source this shard was, or the largest number. */
+    private long retiredAt() {
+        Merge merge = descriptor.mergedInto();
+        return merge != null && merge.source() == descriptor.id() ? merge.revision() : Long.MAX_VALUE;
     }
 
     /** Keys, and the shard whose log has their next changes. */
@@ -67,9 +77,20 @@ record Lineage(Descriptor descriptor, long born, List<Long> splits) {
 
     /** Divides keys of this shard between the logs that have their changes after a revision. */
     List<Share> divide(KeyRange keys, long position) {
-        if (position < born) {
-            return List.of(new Share(descriptor.parent(), keys));
-        }
+        List<Share> shares = position < born ? amongParents(keys) : amongHeirs(keys, position);
+        return shares.stream().filter(share -> !share.keys.isEmpty()).toList();
+    }
+
+    private List<Share> amongParents(KeyRange keys) {
+        Merge merge = descriptor.mergedFrom();
+        return merge == null
+                ? List.of(new Share(descriptor.parent(), keys))
+                : List.of(
+                        new Share(merge.target(), Descriptor.intersection(keys, merge.targetRange())),
+                        new Share(merge.source(), Descriptor.intersection(keys, merge.sourceRange())));
+    }
+
+    private List<Share> amongHeirs(KeyRange keys, long position) {
         List<Share> shares = new ArrayList<>();
         KeyRange kept = keys;
         for (int i = 0; i < splits.size() && splits.get(i) <= position; i++) {
@@ -77,14 +98,14 @@ record Lineage(Descriptor descriptor, long born, List<Long> splits) {
             shares.add(new Share(child.id(), Descriptor.intersection(kept, child.range())));
             kept = Descriptor.intersection(kept, new KeyRange(null, Descriptor.start(child.range())));
         }
-        shares.add(new Share(descriptor.id(), kept));
-        shares.removeIf(share -> share.keys.isEmpty());
+        Merge merge = descriptor.mergedInto();
+        shares.add(new Share(merge != null && position >= retiredAt() ? merge.merged() : descriptor.id(), kept));
         return shares;
     }
 
-    /** Returns whether a revision is that of a split, before and after which no write is prepared. */
-    boolean isSplit(long revision) {
-        return splits.contains(revision);
+    /** Returns whether a revision is that of a split or merge, before and after which no write is prepared. */
+    boolean isSettledAt(long revision) {
+        return splits.contains(revision) || revision == retiredAt();
     }
 
     void write(BodyWriter out) {

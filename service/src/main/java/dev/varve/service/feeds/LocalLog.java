@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the log of a replica on this node, and clips each change to a range of keys. The shard has that range at each
- * revision that is read, so no trim shows. Not thread-safe.
+ * revision that is read, so neither a trim nor the copy of a merge shows. Not thread-safe.
  */
 final class LocalLog implements LogReader, AutoCloseable {
 
@@ -46,11 +46,11 @@ final class LocalLog implements LogReader, AutoCloseable {
         return replica;
     }
 
-    /** Lets the reader go on up to what is visible now, provided that this node has the users for that. */
+    /** Lets the reader go on up to what is visible now, unless this node lacks the users or the shard is frozen. */
     void refresh() {
         long visible = store.revision(); // Read first, so that the users and the splits are not older.
         if (replica instanceof ShardReplica shard) {
-            if (!shard.hasUsers()) {
+            if (!shard.hasUsers() || ShardLogs.isFrozen(shard)) {
                 return;
             }
             lineage = logs.lineage(shard);
@@ -83,7 +83,7 @@ final class LocalLog implements LogReader, AutoCloseable {
         if (reader == null || !hasMore() || !reader.visitRecord(clip)) {
             return false;
         }
-        position = reader.position();
+        position = Math.min(reader.position(), lost); // The finish of a source may follow writes of the merged shard.
         part = reader.nextPart();
         return true;
     }
@@ -110,7 +110,7 @@ final class LocalLog implements LogReader, AutoCloseable {
 
     @Override
     public long settled() {
-        return changes == null ? 0 : changes.settledRevision();
+        return changes == null ? 0 : Math.min(changes.settledRevision(), lost);
     }
 
     @Override

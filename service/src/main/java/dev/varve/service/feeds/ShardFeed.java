@@ -1,6 +1,7 @@
 package dev.varve.service.feeds;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Merge;
 import dev.varve.replication.node.Replica;
 import dev.varve.service.ServiceException;
 import dev.varve.storage.CompactedException;
@@ -18,8 +19,8 @@ import org.slf4j.LoggerFactory;
  * Reads the changes of a range of keys from the log of one shard, record by record. It reads the replica on this node
  * where it can, and otherwise pages from another one. All replicas have the same log, so it may switch at any record.
  *
- * <p>Where the shard does not have all these keys, the feed closes itself. Feeds of the children, or of the parent,
- * take its place among its {@link ShardFeeds}.
+ * <p>Where the shard does not have all these keys, the feed closes itself. Feeds of the children, of the parents, or
+ * of the merged shard take its place among its {@link ShardFeeds}.
  *
  * <p>One thread at a time uses a feed. Only {@link #refresh}, {@link #next} and {@link #bytesAhead} wait for the disk,
  * and none waits for another node.
@@ -65,6 +66,9 @@ public final class ShardFeed implements AutoCloseable {
 
     private long readableFrom;
     private int doubts;
+
+    /** The revision at which a later shard has these keys, if the feed has come from there; otherwise 0. */
+    private long heirBorn;
 
     /** The calls in a row that have brought no page, and when the first of them ended. */
     private int pagelessCalls;
@@ -145,6 +149,20 @@ public final class ShardFeed implements AutoCloseable {
     /** Compares the places of two feeds of the same keys. The one that has read more is greater. */
     public int comparePlace(ShardFeed other) {
         return position == other.position ? Long.compare(part, other.part) : Long.compare(position, other.position);
+    }
+
+    /** Returns one feed for the keys of this one and of the next, if both are neighbours at the same place of a log. */
+    @Nullable
+    ShardFeed joinedWith(ShardFeed next) {
+        if (shard != next.shard
+                || shard == Descriptor.ROOT
+                || position == NOW
+                || comparePlace(next) != 0
+                || !Merge.areNeighbours(keys, next.keys)) {
+            return null;
+        }
+        KeyRange both = new KeyRange(keys.start(), next.keys.end());
+        return new ShardFeed(owner, shard, both, position, part, Math.max(settled, next.settled));
     }
 
     // ---- Reading ----
@@ -237,6 +255,10 @@ public final class ShardFeed implements AutoCloseable {
         if (page == null) {
             if (ended != null) {
                 closeCall();
+            }
+            if (!closed && logs.isGone(shard)) {
+                leaveGoneShard();
+            } else if (ended != null) {
                 requireLog(ended.failure());
             }
             return false;
@@ -250,6 +272,19 @@ public final class ShardFeed implements AutoCloseable {
         }
         follow(page);
         return found;
+    }
+
+    /** Begins again at the present shards of the keys. They lead back here if the position needs this log. */
+    private void leaveGoneShard() {
+        if (heirBorn > 0) {
+            throw ServiceException.compacted(
+                    "shard " + shard + " had the changes after revision " + position + ", but was merged and deleted;"
+                            + " the oldest possible position is " + heirBorn,
+                    heirBorn);
+        }
+        close();
+        owner.addRange(keys, position);
+        owner.wake.run();
     }
 
     /** Returns whether the feed reads no replica on this node now. */
@@ -312,7 +347,10 @@ public final class ShardFeed implements AutoCloseable {
         long from = position;
         position = begins ? NOW : from;
         for (Lineage.Share share : lineage.divide(keys, from)) {
-            owner.add(new ShardFeed(owner, share.shard(), share.keys(), position, 0, lineage.isSplit(from) ? from : 0));
+            ShardFeed next = new ShardFeed(
+                    owner, share.shard(), share.keys(), position, 0, lineage.isSettledAt(from) ? from : 0);
+            next.heirBorn = from < lineage.born() ? lineage.born() : 0;
+            owner.add(next);
         }
         owner.wake.run();
     }

@@ -125,9 +125,14 @@ public final class ShardFeeds implements AutoCloseable {
         add(new ShardFeed(this, shard, keys, position, 0, 0));
     }
 
-    /** Adds a feed at the place of another one. During a visit, that is the place before the record. */
+    /**
+     * Adds feeds at the place of another one, for those of its keys that have none. During a visit, that is the place
+     * before the record.
+     */
     public void addAt(ShardFeed other) {
-        add(new ShardFeed(this, other.shard(), other.keys(), other.position(), other.part(), other.settled()));
+        for (KeyRange gap : gapsIn(other.keys())) {
+            add(new ShardFeed(this, other.shard(), gap, other.position(), other.part(), other.settled()));
+        }
     }
 
     void add(ShardFeed feed) {
@@ -160,21 +165,34 @@ public final class ShardFeeds implements AutoCloseable {
             return;
         }
         for (Descriptor shard : logs.shardsIn(keys)) {
-            byte[] start = Descriptor.start(shard.range());
-            for (ShardFeed feed : overlapping(shard.range())) {
-                addGap(shard, new KeyRange(start, Descriptor.start(feed.keys())), keys, position);
-                start = feed.keys().end();
-            }
-            if (start != null) {
-                addGap(shard, KeyRange.atLeast(start), keys, position);
-            }
+            gapsIn(shard.range()).stream().filter(keys::overlaps).forEach(gap -> add(shard.id(), gap, position));
         }
     }
 
-    private void addGap(Descriptor shard, KeyRange gap, KeyRange needed, long position) {
-        KeyRange keys = Descriptor.intersection(shard.range(), gap);
-        if (keys.overlaps(needed)) {
-            add(shard.id(), keys, position);
+    /** Returns the parts of a range that have no feed. */
+    private List<KeyRange> gapsIn(KeyRange range) {
+        List<KeyRange> gaps = new ArrayList<>(1);
+        byte[] start = Descriptor.start(range);
+        for (ShardFeed feed : overlapping(range)) {
+            gaps.add(Descriptor.intersection(range, new KeyRange(start, Descriptor.start(feed.keys()))));
+            start = feed.keys().end();
+        }
+        if (start != null) {
+            gaps.add(Descriptor.intersection(range, KeyRange.atLeast(start)));
+        }
+        gaps.removeIf(KeyRange::isEmpty);
+        return gaps;
+    }
+
+    /** Replaces neighbours at the same place of one log by one feed. After a merge that log is then read only once. */
+    void joinNeighbours() {
+        for (int i = all.size() - 2; i >= 0; i--) {
+            ShardFeed joined = all.get(i).joinedWith(all.get(i + 1));
+            if (joined != null) {
+                all.subList(i, i + 2).forEach(ShardFeed::close);
+                add(joined);
+                wake.run();
+            }
         }
     }
 
@@ -216,7 +234,10 @@ public final class ShardFeeds implements AutoCloseable {
 
     // ---- Waiting ----
 
-    /** Makes sure that the reader is woken when a feed has more. Does nothing in a cluster without shards. */
+    /**
+     * Makes sure that the reader is woken when a feed has more. It may join feeds, except those of a {@link #sibling}.
+     * Does nothing in a cluster without shards.
+     */
     public void fetch() {
         fetch(feed -> true);
     }
@@ -228,6 +249,9 @@ public final class ShardFeeds implements AutoCloseable {
         }
         if (interest != null && logs.nanos() - interestNanos > INTEREST_NANOS) {
             interest = null;
+        }
+        if (origin == null) { // A sibling follows other feeds, and must not get keys of two of them.
+            joinNeighbours();
         }
         all.stream().filter(which).forEach(ShardFeed::fetch);
     }

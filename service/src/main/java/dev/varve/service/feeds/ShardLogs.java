@@ -19,12 +19,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -37,7 +39,7 @@ public final class ShardLogs {
     /** The pause after a question that no replica has answered. */
     static final long RETRY_MILLIS = 50;
 
-    /** The pause before shards are confirmed whose split this node has just learned. */
+    /** The pause before shards are confirmed whose split or merge this node has just learned. */
     private static final long LEARN_MILLIS = 20;
 
     private static final long SWEEP_MILLIS = 100;
@@ -72,6 +74,8 @@ public final class ShardLogs {
         this.pool = pool;
         this.host = served.shards();
         this.shards = Shards.of(served);
+        forgetGoneIn(revisions);
+        forgetGoneIn(lineages);
         if (host != null) {
             PageCall.PAGE.serve(host, (replica, request) -> PageCall.answer(this, replica, request));
             ShardRevisions.REVISION.serve(host, (replica, after) -> ShardRevisions.answer(this, replica, after));
@@ -114,10 +118,32 @@ public final class ShardLogs {
 
     /** Returns whether a replica has writes after a position, or will get them. */
     static boolean isOfUse(Replica replica, long position) {
-        return !(replica instanceof ShardReplica hosted)
-                || hosted.shard() == Descriptor.ROOT
-                || hosted.isServing()
-                || (position != ShardFeed.NOW && replica.store().revision() > position && hosted.hasUsers());
+        if (!(replica instanceof ShardReplica hosted) || hosted.shard() == Descriptor.ROOT) {
+            return true;
+        }
+        return !isFrozen(hosted)
+                && (hosted.isServing()
+                        || (position != ShardFeed.NOW && replica.store().revision() > position && hosted.hasUsers()));
+    }
+
+    /**
+     * Returns whether a replica is the source of a merge whose outcome it does not know. Its revision may have passed
+     * that of the merge, so no reader may take it. A caller reads the revision first, and the descriptor last.
+     */
+    static boolean isFrozen(ShardReplica replica) {
+        return replica.shardView().prepared().frozen() != null;
+    }
+
+    /** Returns whether the replicas of a retired shard are deleted, with its log. */
+    boolean isGone(int shard) {
+        return shards.map().catalogue().isGone(shard);
+    }
+
+    /** Removes the entries of gone shards from a concurrent map, from now on. */
+    public void forgetGoneIn(Map<Integer, ?> byShard) {
+        if (host != null) {
+            shards.onChange(() -> byShard.keySet().removeIf(this::isGone));
+        }
     }
 
     /** Returns the lineage with all splits that are visible in a replica. May wait for the disk. */
@@ -126,7 +152,9 @@ public final class ShardLogs {
         Lineage known = version == 0 ? Lineage.UNSHARDED : lineages.get(replica.shard());
         if (known == null || known.descriptor().version() < version) {
             known = Lineage.of(replica.store().state());
-            lineages.put(replica.shard(), known);
+            if (!isGone(replica.shard())) {
+                lineages.put(replica.shard(), known);
+            }
         }
         return known;
     }
@@ -199,7 +227,8 @@ public final class ShardLogs {
     }
 
     ShardRevisions revisions(int shard) {
-        return revisions.computeIfAbsent(shard, id -> new ShardRevisions(this, shards.calls(), id));
+        Function<Integer, ShardRevisions> create = id -> new ShardRevisions(this, shards.calls(), id);
+        return isGone(shard) ? create.apply(shard) : revisions.computeIfAbsent(shard, create);
     }
 
     /** Asks for a raise of a shard to a revision. The caller repeats that until it has seen the revision. */
@@ -228,8 +257,8 @@ public final class ShardLogs {
                                 Objects.requireNonNull(rounds.get(shard.id())).join();
                         if (now != null && now.shard.version() <= shard.version()) {
                             found.add(now);
-                        } else if (now != null && nanos() - deadlineNanos < 0) {
-                            learn(now.shard);
+                        } else if (nanos() - deadlineNanos < 0) { // The shard has changed, or is gone.
+                            Optional.ofNullable(now).map(Confirmed::shard).ifPresent(this::learn);
                         } else {
                             then.accept(List.of(), noLeader(shard.id()));
                             return;

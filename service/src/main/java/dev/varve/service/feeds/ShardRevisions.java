@@ -94,11 +94,13 @@ final class ShardRevisions {
                 : Tasks.future(done -> replica.awaitRevision(after + 1, deadlineNanos, done));
         return reached.handleAsync(
                 (_, failure) -> {
-                    if (failure != null && (after == CURRENT || !replica.isServing())) {
+                    long revision = replica.store().revision();
+                    if (after == CURRENT
+                            ? failure != null || ShardLogs.isFrozen(replica)
+                            : failure != null && !replica.isServing()) {
                         throw new Refusal();
                     }
-                    return new Confirmed(
-                            replica.store().revision(), replica.shardView().descriptor());
+                    return new Confirmed(revision, replica.shardView().descriptor());
                 },
                 step -> logs.later(step, 0));
     }
@@ -120,7 +122,10 @@ final class ShardRevisions {
         });
     }
 
-    /** Finds a revision with all writes that were answered before this call. {@link #expire} gives null instead. */
+    /**
+     * Finds a revision with all writes that were answered before this call. It waits while the shard is frozen. The
+     * result is null if the shard is gone, or after {@link #expire}.
+     */
     CompletableFuture<@Nullable Confirmed> confirm(long deadlineNanos) {
         Asker asker = new Asker(deadlineNanos, new CompletableFuture<>());
         askers.add(asker);
@@ -130,7 +135,7 @@ final class ShardRevisions {
 
     private void confirmOnce() {
         List<Asker> earlier = new ArrayList<>(askers); // Later ones need a round that begins after their call.
-        Confirmed confirmed = REVISION.ask(logs, shard, CURRENT, 0);
+        Confirmed confirmed = logs.isGone(shard) ? null : REVISION.ask(logs, shard, CURRENT, 0);
         earlier.forEach(asker -> asker.answer.complete(confirmed));
         askers.removeIf(asker -> asker.answer.isDone());
     }

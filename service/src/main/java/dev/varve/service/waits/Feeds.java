@@ -151,6 +151,7 @@ final class Feeds implements Audience {
         ShardFeeds readers = progress.readers;
         ShardFeed source = follower.visited();
         if (readers != null && !readers.overlapping(source.keys()).isEmpty()) {
+            readers.addAt(source); // After a merge it may have more keys than the readers.
             return;
         } else if (feed.eventBytes() <= EVENT_BYTES_MAX || progress.offered == follower.position()) {
             progress.offered = follower.position();

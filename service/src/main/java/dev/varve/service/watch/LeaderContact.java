@@ -82,6 +82,7 @@ final class LeaderContact {
     LeaderContact(ShardLogs logs) {
         this.logs = logs;
         this.served = logs.served();
+        logs.forgetGoneIn(ofShards);
     }
 
     /** Returns whether there are other nodes whose writes this one can miss. */

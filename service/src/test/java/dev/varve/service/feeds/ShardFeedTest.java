@@ -1,6 +1,8 @@
 package dev.varve.service.feeds;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.tuple;
 
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.node.ServedStore;
@@ -12,7 +14,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** A feed on a node without a replica, whose calls for pages are all refused. */
+/** Feeds on a node without a replica, whose calls for pages are all refused. */
 class ShardFeedTest {
 
     private long seconds = 100;
@@ -43,6 +45,40 @@ class ShardFeedTest {
         assertThatThrownBy(() -> refuseAfter(1))
                 .isInstanceOf(ServiceException.class)
                 .hasMessageContaining("no replica of shard 1 has sent its changes for 15 s");
+    }
+
+    private static KeyRange keys(char start, char end) {
+        return new KeyRange(new byte[] {(byte) start}, new byte[] {(byte) end});
+    }
+
+    @Test
+    void onlyNeighboursAtTheSamePlaceOfOneLogAreJoined() {
+        feeds.add(3, keys('a', 'b'), 7);
+        feeds.add(3, keys('b', 'c'), 7);
+        feeds.add(3, keys('c', 'd'), 7);
+        feeds.add(3, keys('e', 'f'), 7);
+        feeds.add(4, keys('f', 'g'), 7);
+        feeds.add(4, keys('g', 'h'), 8);
+        feeds.add(new ShardFeed(feeds, 4, keys('h', 'i'), 8, 99, 0));
+        feeds.add(4, keys('i', 'j'), ShardFeed.NOW);
+        feeds.add(4, keys('j', 'k'), ShardFeed.NOW);
+
+        feeds.joinNeighbours();
+
+        assertThat(feeds.all()).hasSize(7);
+        assertThat(feeds.all().getFirst().keys()).isEqualTo(keys('a', 'd'));
+        assertThat(feeds.all().getFirst().position()).isEqualTo(7);
+    }
+
+    @Test
+    void aReaderThatIsBehindInOneParentGetsTheOtherKeysOfAJoinedFeed() {
+        feeds.add(1, keys('a', 'm'), 5);
+
+        feeds.addAt(new ShardFeed(feeds, 3, keys('a', 'z'), 30, 0, 30));
+
+        assertThat(feeds.all())
+                .extracting(ShardFeed::shard, ShardFeed::keys, ShardFeed::position)
+                .containsExactly(tuple(1, keys('a', 'm'), 5L), tuple(3, keys('m', 'z'), 30L));
     }
 
     @Test
