@@ -6,10 +6,10 @@ import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.shards.WrongShard;
+import dev.varve.replication.group.AppliedQuestions;
 import dev.varve.replication.group.CommandRouter;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.group.MovedCommand;
-import dev.varve.replication.members.AppliedQuestions;
 import dev.varve.replication.node.CommandLevel;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
@@ -253,7 +253,7 @@ public final class ShardRouter {
         CommandRouter router =
                 latest.requests().routerOfShard(new ShardRoute(shard, host, latest.writeBytesMax, leaders, floor::get));
         router.handOverTo(new Successor(shard));
-        return new Lane(transport, router, new AppliedQuestions(transport, () -> others(shard), ticker));
+        return new Lane(transport, router, new AppliedQuestions(host.peers(), transport, () -> others(shard)));
     }
 
     // ---- Leaders ----

@@ -80,6 +80,7 @@ final class Rules {
                     "group",
                     "users",
                     "members",
+                    "levels",
                     "scans",
                     "transfer",
                     "repair",

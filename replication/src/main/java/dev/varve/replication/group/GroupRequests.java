@@ -21,6 +21,7 @@ import dev.varve.commands.users.Users;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.raft.ReplicaNode;
+import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
@@ -96,6 +97,7 @@ public final class GroupRequests {
             Store store,
             ReplicaNode replica,
             RaftTransport transport,
+            Peers peers,
             Environment environment,
             int electionMillis,
             Supplier<@Nullable String> leader,
@@ -128,13 +130,13 @@ public final class GroupRequests {
                 new LeaderSequencer(sequencer, rounds, replica::leadingTerm, this::proposer, environment.ticker());
         this.room = resources.shared(WaitingRoom.class, () -> new WaitingRoom(resources::isShared));
         this.router = router(new Ways(transport, ValueLimits.of(store.options()).writeBytesMax()));
-        TimeRounds time =
-                new TimeRounds(overdue, decisions, transport, leader, answer -> replica.readIndex(false, answer));
+        TimeRounds time = new TimeRounds(
+                overdue, decisions, peers, transport.shard(), leader, answer -> replica.readIndex(false, answer));
         this.timeRounds = new ReadRounds(time, answerMillis, environment.ticker(), transport::schedule);
         sequencer.expiry().start();
         sequencer.sweeper().start();
         transport.onLargeMessage(environment.heapBytes() / 32, sequencer::countCopy); // A few would fill the heap.
-        transport.handle(MessageIds.TIME, time::asked);
+        transport.handle(MessageIds.TIME, TimeRounds.CALL.handledBy(_ -> time.log()));
         int requestBytes = state.limits().writeBytesMax();
         this.forwarded = new ForwardedCommands(
                 decisions,

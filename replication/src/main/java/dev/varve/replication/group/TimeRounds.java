@@ -3,11 +3,14 @@ package dev.varve.replication.group;
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.OverdueKeys;
-import dev.varve.replication.messages.CommandCodec;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.transport.CallCallback;
-import dev.varve.replication.transport.CallHandler;
-import dev.varve.replication.transport.RaftTransport;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Empty;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Rpc;
+import dev.varve.replication.rpc.Tasks;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -19,12 +22,15 @@ import org.jspecify.annotations.Nullable;
  */
 final class TimeRounds implements ReadRounds.Round {
 
+    static final Rpc<Empty, Empty> CALL = Rpc.of(MessageIds.TIME, Codec.EMPTY, Codec.OUTCOME);
+
     /** A round includes a write, which takes long on slow disks. {@link ReadRounds} asks again much earlier. */
     private static final long ANSWER_MILLIS = 30_000;
 
     private final OverdueKeys overdue;
     private final LeaderSequencer decisions;
-    private final RaftTransport transport;
+    private final Peers peers;
+    private final int shard;
     private final Supplier<@Nullable String> leader;
     private final ReadRounds.Round applied;
 
@@ -35,30 +41,26 @@ final class TimeRounds implements ReadRounds.Round {
     TimeRounds(
             OverdueKeys overdue,
             LeaderSequencer decisions,
-            RaftTransport transport,
+            Peers peers,
+            int shard,
             Supplier<@Nullable String> leader,
             ReadRounds.Round applied) {
         this.overdue = overdue;
         this.decisions = decisions;
-        this.transport = transport;
+        this.peers = peers;
+        this.shard = shard;
         this.leader = leader;
         this.applied = applied;
     }
 
-    /** Handles the message {@link MessageIds#TIME}. */
-    void asked(String from, byte[] body, CallHandler.Reply reply) {
-        log(outcome -> reply.answer(CommandCodec.encode(outcome)));
-    }
-
-    private void log(Consumer<Outcome> callback) {
-        if (overdue.areHidden()) {
-            decisions.decide(
-                    Command.logTime(Long.MAX_VALUE),
-                    outcome ->
-                            callback.accept(outcome instanceof Outcome.Committed ? new Outcome.Committed(0) : outcome));
-        } else { // The other node has applied the level, so this one does not lead any more.
-            callback.accept(new Outcome.Failed(LeaderSequencer.notLeading()));
+    /** Answers {@link #CALL}. */
+    CompletableFuture<Empty> log() {
+        if (!overdue.areHidden()) { // The other node has applied the level, so this one does not lead any more.
+            throw LeaderSequencer.notLeading();
         }
+        return Tasks.future(done -> decisions.decide(
+                Command.logTime(Long.MAX_VALUE),
+                outcome -> done.accept(outcome instanceof Outcome.Failed failed ? failed.failure() : null)));
     }
 
     @Override
@@ -72,31 +74,18 @@ final class TimeRounds implements ReadRounds.Round {
         String leads = leader.get();
         if (leads == null) {
             ended.accept("no leader is known");
-        } else if (leads.equals(transport.identity().node())) {
-            log(outcome -> ended.accept(failure(outcome)));
-        } else {
-            transport.call(leads, MessageIds.TIME, new byte[0], ANSWER_MILLIS, new CallCallback() {
-                @Override
-                public void answered(byte[] body) {
-                    String failure = failure(CommandCodec.decodeAnswer(body));
-                    if (failure == null) {
-                        applied.ask(ended);
-                    } else {
-                        ended.accept(failure);
-                    }
-                }
-
-                @Override
-                public void failed(boolean unsent, String why) {
-                    ended.accept(why);
-                }
-            });
+            return;
         }
-    }
-
-    private static @Nullable String failure(Outcome outcome) {
-        return outcome instanceof Outcome.Failed failed
-                ? "it cannot log its time: " + failed.failure().getMessage()
-                : null;
+        var _ = peers.send(leads, shard, CALL, Empty.EMPTY, Tenant.SYSTEM, peers.in(ANSWER_MILLIS))
+                .whenComplete((_, failure) -> {
+                    if (failure != null) {
+                        ended.accept("it cannot log its time: "
+                                + Tasks.reason(failure).getMessage());
+                    } else if (leads.equals(peers.node())) {
+                        ended.accept(null);
+                    } else {
+                        applied.ask(ended);
+                    }
+                });
     }
 }

@@ -107,12 +107,19 @@ public final class JoinAdmission {
     }
 
     /** Stops adding nodes until {@link #resume}. Returns false if a node is being added now. */
-    boolean pause() {
+    public boolean pause() {
         return admitting.compareAndSet(false, true);
     }
 
-    void resume() {
+    public void resume() {
         admitting.set(false);
+    }
+
+    /** Returns why the leader refuses a node that cannot read the level of the cluster. */
+    public static String tooOld(String node, int reads, int has) {
+        return "node '" + node + "' needs a newer Varve: it can read clusters up to level " + reads
+                + ", and this one has level " + has + "; run version " + ClusterView.BUILD
+                + " on it, as the leader does, or a later one";
     }
 
     /**
@@ -136,7 +143,7 @@ public final class JoinAdmission {
             words = "the root was recovered without node '" + from + "', which must fetch it again";
         } else if (replica.leadingTerm() != 0
                 && request.level() < replica.state().clusterLevel()) {
-            words = LevelRaising.tooOld(from, request.level(), replica.state().clusterLevel());
+            words = tooOld(from, request.level(), replica.state().clusterLevel());
         } else if (newcomer != null && newcomer.isSecond()) {
             words = "node '" + from + "' runs already, at " + addresses.words(from)
                     + "; stop it there, or start this one with another --node-id";

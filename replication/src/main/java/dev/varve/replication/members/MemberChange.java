@@ -1,7 +1,5 @@
 package dev.varve.replication.members;
 
-import org.jspecify.annotations.Nullable;
-
 /** A change of a cluster's members or of its leader. The numbers are used in messages and never change. */
 public enum MemberChange {
     /** Allows a node to join. It becomes a voting member once it asks and has caught up. */
@@ -25,12 +23,12 @@ public enum MemberChange {
         return number;
     }
 
-    static @Nullable MemberChange of(int number) {
+    static MemberChange of(int number) {
         for (MemberChange change : values()) {
             if (change.number == number) {
                 return change;
             }
         }
-        return null;
+        throw new IllegalArgumentException("unknown kind of member change");
     }
 }

@@ -1,19 +1,23 @@
 package dev.varve.replication.members;
 
 import dev.varve.commands.CommandRights;
-import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.group.ShardPlaces;
+import dev.varve.replication.members.MemberRegister.Standing;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
-import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.raft.Transfers;
-import dev.varve.replication.transport.CallCallback;
-import dev.varve.replication.transport.CallHandler;
+import dev.varve.replication.rpc.Backoff;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Deadline;
+import dev.varve.replication.rpc.Empty;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
@@ -24,8 +28,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
-import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -37,20 +39,40 @@ import org.slf4j.LoggerFactory;
  */
 public final class Membership {
 
+    /** A change of a node. The name is empty for a transfer to any node. */
+    public record Request(MemberChange change, String node, Sender sender) {
+
+        private BodyWriter write(BodyWriter out) {
+            return out.u8(change.number())
+                    .text(node)
+                    .text(sender.user())
+                    .i64(sender.usersRevision())
+                    .i64(sender.secretId());
+        }
+
+        private static Request read(BodyReader in) {
+            return new Request(
+                    MemberChange.of(in.u8()),
+                    in.text(),
+                    new Sender(in.textOr(Sender.ANONYMOUS.user()), in.i64Or(0), in.i64Or(0)));
+        }
+    }
+
+    public static final Rpc<Request, Empty> CALL =
+            Rpc.of(MessageIds.CHANGE, Codec.ofFields((out, it) -> it.write(out), Request::read), Codec.OUTCOME);
+
     private static final Logger logger = LoggerFactory.getLogger(Membership.class);
 
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9._-]{1,64}");
 
-    /** Pause between two attempts. */
-    private static final int PAUSE_MILLIS = 100;
-
     private final ReplicaNode replica;
     private final LeaderTransfer leaderTransfer;
-    private final Supplier<@Nullable String> leader;
+    private final Peers peers;
     private final RaftTransport transport;
     private final KnownMembers known;
     private final MemberRegister register;
     private final Users users;
+    private final ShardPlaces shards;
 
     /**
      * The nodes that are being changed here, with the term in which the change started. Each node has one change at a
@@ -58,30 +80,25 @@ public final class Membership {
      */
     private final Map<String, Long> changing = new ConcurrentHashMap<>();
 
-    private volatile @Nullable ShardPlaces shards;
-
-    /** @param leader returns the name of the leader, or null if it is unknown */
+    /** @param shards a node with a replica of one of them is not removed */
     public Membership(
             ReplicaNode replica,
             LeaderTransfer leaderTransfer,
-            Supplier<@Nullable String> leader,
+            Peers peers,
             RaftTransport transport,
             KnownMembers known,
             MemberRegister register,
-            Users users) {
+            Users users,
+            ShardPlaces shards) {
         this.replica = replica;
         this.leaderTransfer = leaderTransfer;
-        this.leader = leader;
+        this.peers = peers;
         this.transport = transport;
         this.known = known;
         this.register = register;
         this.users = users;
-        transport.handle(MessageIds.CHANGE, this::asked);
-    }
-
-    /** Refuses from now on to remove a node that has a replica of a shard. */
-    public void keepNodesOf(ShardPlaces places) {
-        shards = places;
+        this.shards = shards;
+        transport.handle(CALL.number(), CALL.handledBy(request -> peers.tasks().start(() -> lead(request))));
     }
 
     /**
@@ -89,178 +106,108 @@ public final class Membership {
      * also waits until no other change is in progress. So does each change in a cluster with shards, since its balancer
      * makes changes too. A change of members with an unknown outcome is requested again. If it was already made, it is
      * answered as done.
-     *
-     * @param leftMillis returns the remaining time
      */
-    public void change(
-            MemberChange change,
-            @Nullable String node,
-            Sender sender,
-            LongSupplier leftMillis,
-            Consumer<@Nullable StoreException> callback) {
-        change(change, node, sender, leftMillis, null, callback);
+    public void change(Request request, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
+        peers.run(Tenant.SYSTEM, () -> askLeader(request, peers.at(deadlineNanos)), callback);
     }
 
-    /** @param unknown the failure of the last attempt with an unknown outcome; null if there was none */
-    private void change(
-            MemberChange change,
-            @Nullable String node,
-            Sender sender,
-            LongSupplier leftMillis,
-            @Nullable StoreException unknown,
-            Consumer<@Nullable StoreException> callback) {
-        attempt(change, node, sender, leftMillis.getAsLong(), failure -> {
-            boolean transfers = change == MemberChange.TRANSFER;
-            StoreException last = failure != null && failure.kind() == Kind.OUTCOME_UNKNOWN ? failure : unknown;
-            boolean again = failure != null
-                    && switch (failure.kind()) {
-                        case NO_LEADER -> true;
-                        // After an unknown outcome, the last attempt may still be in progress.
-                        case OVERLOADED ->
-                            transfers || unknown != null || replica.state().isSharded();
-                        case OUTCOME_UNKNOWN -> !transfers;
-                        default -> false;
-                    };
-            if (again && leftMillis.getAsLong() > PAUSE_MILLIS) {
-                transport.scheduleOnWorker(
-                        () -> change(change, node, sender, leftMillis, last, callback), PAUSE_MILLIS);
-            } else {
-                callback.accept(again && last != null ? last : failure);
-            }
-        });
-    }
-
-    private void attempt(
-            MemberChange change,
-            @Nullable String node,
-            Sender sender,
-            long timeoutMillis,
-            Consumer<@Nullable StoreException> callback) {
-        String leads = leader.get();
-        if (leads == null) {
-            callback.accept(new StoreException(Kind.NO_LEADER, "no leader is known; nothing was changed"));
-        } else if (leads.equals(transport.identity().node())) {
-            // A transfer blocks, and the caller may be the event loop of many clients.
-            transport.scheduleOnWorker(() -> changeHere(change, node, sender, callback), 0);
-        } else {
-            byte[] body = new BodyWriter(64)
-                    .u8(change.number())
-                    .text(node == null ? "" : node)
-                    .text(sender.user())
-                    .i64(sender.usersRevision())
-                    .i64(sender.secretId())
-                    .bytes();
-            transport.call(leads, MessageIds.CHANGE, body, Math.max(1, timeoutMillis), new Answered(callback));
-        }
-    }
-
-    /** Receives the leader's answer. */
-    private record Answered(Consumer<@Nullable StoreException> callback) implements CallCallback {
-
-        @Override
-        public void answered(byte[] body) {
+    private void askLeader(Request request, Deadline deadline) {
+        boolean transfers = request.change == MemberChange.TRANSFER;
+        Backoff backoff = new Backoff(deadline);
+        while (true) {
             try {
-                callback.accept(
-                        CommandCodec.decodeAnswer(body) instanceof Outcome.Failed failed ? failed.failure() : null);
-            } catch (IllegalArgumentException e) {
-                failed(false, String.valueOf(e.getMessage()));
+                var _ = peers.leaderOnce(0, CALL, request, deadline);
+                return;
+            } catch (StoreException e) {
+                boolean again = switch (e.kind()) {
+                    case NO_LEADER -> true;
+                    // After an unknown outcome, the last attempt may still be in progress.
+                    case OVERLOADED ->
+                        transfers
+                                || backoff.mayHaveTakenEffect()
+                                || replica.state().isSharded();
+                    case OUTCOME_UNKNOWN -> !transfers;
+                    default -> false;
+                };
+                if (!again) {
+                    throw e;
+                }
+                backoff.pauseOrThrow(e);
             }
-        }
-
-        @Override
-        public void failed(boolean unsent, String why) {
-            callback.accept(new StoreException(
-                    unsent ? Kind.NO_LEADER : Kind.OUTCOME_UNKNOWN, "the leader did not answer: " + why));
         }
     }
 
-    private void asked(String from, byte[] body, CallHandler.Reply reply) {
-        BodyReader in = new BodyReader(body);
-        MemberChange change = MemberChange.of(in.u8());
-        String node = in.text();
-        Sender sender = new Sender(in.textOr(Sender.ANONYMOUS.user()), in.i64Or(0), in.i64Or(0));
-        if (change == null) {
-            throw new IllegalArgumentException("unknown kind of member change");
-        }
-        changeHere(
-                change,
-                node.isEmpty() ? null : node,
-                sender,
-                failure -> reply.answer(
-                        CommandCodec.encode(failure == null ? new Outcome.Committed(0) : new Outcome.Failed(failure))));
-    }
-
-    private void changeHere(
-            MemberChange change, @Nullable String node, Sender sender, Consumer<@Nullable StoreException> callback) {
-        logger.info("requested change: {} {}", change, node == null ? "any node" : node);
-        Consumer<@Nullable StoreException> done = failure -> {
-            if (failure != null) {
-                logger.info("change {} {} failed: {}", change, node, failure.getMessage());
-            }
-            callback.accept(failure);
-        };
+    /** Answers a request on the leader. */
+    private Empty lead(Request request) {
         long term = replica.leadingTerm();
+        if (term == 0 || request.sender.usersRevision() > replica.state().visibleRevision()) {
+            throw new StoreException(Kind.NO_LEADER, "the node does not lead its cluster yet; nothing was changed");
+        }
+        logger.info("requested change: {} {}", request.change, request.node.isEmpty() ? "any node" : request.node);
+        try {
+            decide(request.change, request.node, request.sender, term);
+            return Empty.EMPTY;
+        } catch (StoreException e) {
+            logger.info("change {} {} failed: {}", request.change, request.node, e.getMessage());
+            throw e;
+        }
+    }
+
+    private void decide(MemberChange change, String node, Sender sender, long term) {
         StoreException refusal = CommandRights.administration(users.find(sender.user(), sender.secretId()));
-        if (term == 0 || sender.usersRevision() > replica.state().visibleRevision()) {
-            callback.accept(
-                    new StoreException(Kind.NO_LEADER, "the node does not lead its cluster yet; nothing was changed"));
-        } else if (refusal != null) {
-            done.accept(refusal);
+        if (refusal != null) {
+            throw refusal;
         } else if (change == MemberChange.TRANSFER) {
-            done.accept(
-                    node == null
+            peers.awaitOnWorker(done -> done.accept(
+                    node.isEmpty()
                             ? leaderTransfer.toAny(Transfers.REQUESTED)
-                            : replica.changes().transfer(node));
-        } else if (node == null || !NAME.matcher(node).matches()) {
-            done.accept(new StoreException(
+                            : replica.changes().transfer(node)));
+        } else if (!NAME.matcher(node).matches()) {
+            throw new StoreException(
                     Kind.INVALID_ARGUMENT,
-                    "invalid node name '" + node + "': use 1 to 64 letters, digits, '-', '_' or '.'"));
+                    "invalid node name '" + node + "': use 1 to 64 letters, digits, '-', '_' or '.'");
         } else if (!register.isLoaded(node)) { // The request is soon repeated.
-            callback.accept(new StoreException(
+            throw new StoreException(
                     Kind.NO_LEADER,
                     "the leader has not yet read from its disk what is registered for '" + node
-                            + "'; nothing was changed"));
+                            + "'; nothing was changed");
         } else {
             String trouble = trouble(change, node);
             if (isDone(change, node)) {
-                done.accept(null);
+                return;
             } else if (trouble != null) {
-                done.accept(new StoreException(Kind.INVALID_ARGUMENT, trouble));
-            } else if (change == MemberChange.REMOVE && leadsAmongOthers(node)) {
+                throw new StoreException(Kind.INVALID_ARGUMENT, trouble);
+            } else if (change == MemberChange.REMOVE
+                    && node.equals(peers.node())
+                    && members().voters().size() > 1) {
                 // A leader that is no member would still be counted by Raft, and could answer reads with old values.
-                StoreException refused = leaderTransfer.toAny("the node is being removed");
-                done.accept(
-                        refused != null && refused.kind() != Kind.OVERLOADED
-                                ? refused
-                                : new StoreException(
-                                        Kind.NO_LEADER, "another node must become leader first; nothing was changed"));
-            } else {
-                alone(node, term, ended -> makeChange(change, node, ended), done);
+                peers.awaitOnWorker(done -> {
+                    StoreException refused = leaderTransfer.toAny("the node is being removed");
+                    done.accept(refused != null && refused.kind() != Kind.OVERLOADED ? refused : null);
+                });
+                throw new StoreException(Kind.NO_LEADER, "another node must become leader first; nothing was changed");
             }
+            alone(node, term, () -> make(change, node));
         }
     }
 
     /** Runs a change of a node, unless another one is in progress. */
-    private void alone(
-            String node,
-            long term,
-            Consumer<Consumer<@Nullable StoreException>> change,
-            Consumer<@Nullable StoreException> done) {
+    private void alone(String node, long term, Runnable change) {
         if (Objects.equals(changing.put(node, term), term)) {
-            done.accept(new StoreException(
-                    Kind.OVERLOADED, "another change of '" + node + "' is in progress; nothing was changed"));
-        } else {
-            change.accept(failure -> {
-                changing.remove(node, term);
-                done.accept(failure);
-            });
+            throw new StoreException(
+                    Kind.OVERLOADED, "another change of '" + node + "' is in progress; nothing was changed");
+        }
+        try {
+            change.run();
+        } finally {
+            changing.remove(node, term);
         }
     }
 
     /** Returns whether an operator has added a node as a learner, or that cannot be read. May wait for the disk. */
     public boolean staysLearner(String node) {
         try {
-            return register.standing(node) == MemberRegister.Standing.LEARNER;
+            return register.standing(node) == Standing.LEARNER;
         } catch (IOException e) {
             logger.warn("cannot read whether node '{}' may vote", node, e);
             return true;
@@ -272,42 +219,29 @@ public final class Membership {
      * and nothing is repeated.
      */
     public void setVote(String node, boolean votes, Consumer<@Nullable StoreException> callback) {
+        peers.run(Tenant.SYSTEM, () -> setVote(node, votes), callback);
+    }
+
+    private void setVote(String node, boolean votes) {
         long term = replica.leadingTerm();
         String member =
                 KnownMembers.member(votes ? members().learners() : members().voters(), node);
-        if (term == 0 || node.equals(transport.identity().node())) {
-            callback.accept(new StoreException(Kind.NO_LEADER, "only another leader can do that; nothing was changed"));
+        if (term == 0 || node.equals(peers.node())) {
+            throw new StoreException(Kind.NO_LEADER, "only another leader can do that; nothing was changed");
         } else if (member == null || (votes && enoughVoters(node) != null)) {
-            callback.accept(new StoreException(Kind.OVERLOADED, "the members have changed; nothing was changed"));
-        } else if (votes) {
-            alone(node, term, ended -> makeChange(MemberChange.PROMOTE, node, ended), callback);
-        } else {
-            alone(node, term, ended -> demote(node, member, ended), callback);
+            throw new StoreException(Kind.OVERLOADED, "the members have changed; nothing was changed");
         }
+        alone(node, term, votes ? () -> make(MemberChange.PROMOTE, node) : () -> demote(node, member));
     }
 
     /**
      * Takes a voter out and adds it again, as a promotion does. If the second step fails, a running node asks to join
      * by itself.
      */
-    private void demote(String node, String member, Consumer<@Nullable StoreException> done) {
-        register.set(node, MemberRegister.Standing.SPARE, unregistered -> {
-            if (unregistered != null) {
-                done.accept(unregistered);
-                return;
-            }
-            replica.changes().dismiss(node, refused -> {
-                if (refused != null) {
-                    complete(node, MemberRegister.Standing.SPARE, refused, done);
-                } else {
-                    replica.changes().admit(member, false, () -> false, () -> {}, done);
-                }
-            });
-        });
-    }
-
-    private boolean leadsAmongOthers(String node) {
-        return node.equals(transport.identity().node()) && members().voters().size() > 1;
+    private void demote(String node, String member) {
+        registerAnd(
+                node, Standing.SPARE, Standing.SPARE, done -> replica.changes().dismiss(node, done));
+        peers.awaitOnWorker(done -> replica.changes().admit(member, false, () -> false, () -> {}, done));
     }
 
     /** Returns the members, with a change that was just made, even if this node's own disk is slow to store it. */
@@ -316,40 +250,35 @@ public final class Membership {
         return leading == null ? known.members() : leading;
     }
 
-    private void makeChange(MemberChange change, String node, Consumer<@Nullable StoreException> done) {
-        MemberRegister.Standing asLearner = register.asLearner(register.standingNow(node));
-        // The standing is registered first, so that any later leader can complete an interrupted change.
-        register.set(node, standing(change), failure -> {
-            if (failure != null) {
-                done.accept(failure);
-            } else {
-                changeMembers(change, node, refused -> complete(node, asLearner, refused, done));
-            }
-        });
+    private void make(MemberChange change, String node) {
+        Standing asLearner = register.asLearner(register.standingNow(node));
+        registerAnd(node, standing(change), asLearner, done -> changeMembers(change, node, done));
     }
 
     /**
-     * Completes a change. If it failed and the node is still a member, registers the node's actual standing again.
+     * Registers a standing, so that any later leader can complete the change, and then makes it. If that fails and the
+     * node is still a member, registers its actual standing again.
      *
      * @param asLearner that standing if the node does not vote
      */
-    private void complete(
-            String node,
-            MemberRegister.Standing asLearner,
-            @Nullable StoreException trouble,
-            Consumer<@Nullable StoreException> done) {
-        if (trouble == null || trouble.kind() == Kind.OUTCOME_UNKNOWN || KnownMembers.member(members(), node) == null) {
-            done.accept(trouble);
-            return;
+    private void registerAnd(
+            String node, Standing standing, Standing asLearner, Consumer<Consumer<@Nullable StoreException>> change) {
+        peers.awaitOnWorker(done -> register.set(node, standing, done));
+        try {
+            peers.awaitOnWorker(change);
+        } catch (StoreException e) {
+            if (e.kind() != Kind.OUTCOME_UNKNOWN && KnownMembers.member(members(), node) != null) {
+                Standing actual = KnownMembers.member(members().voters(), node) != null ? Standing.VOTER : asLearner;
+                peers.awaitOnWorker(done -> register.set(
+                        node,
+                        actual,
+                        failure -> done.accept(
+                                failure == null
+                                        ? null
+                                        : new StoreException(Kind.OUTCOME_UNKNOWN, e.getMessage(), failure))));
+            }
+            throw e;
         }
-        boolean votes = KnownMembers.member(members().voters(), node) != null;
-        register.set(
-                node,
-                votes ? MemberRegister.Standing.VOTER : asLearner,
-                failure -> done.accept(
-                        failure == null
-                                ? trouble
-                                : new StoreException(Kind.OUTCOME_UNKNOWN, trouble.getMessage(), failure)));
     }
 
     /**
@@ -357,12 +286,11 @@ public final class Membership {
      * has caught up.
      */
     private boolean isDone(MemberChange change, String node) {
-        MemberRegister.Standing standing = register.standingNow(node);
+        Standing standing = register.standingNow(node);
         return switch (change) {
-            case REMOVE -> standing == MemberRegister.Standing.REMOVED && KnownMembers.member(members(), node) == null;
+            case REMOVE -> standing == Standing.REMOVED && KnownMembers.member(members(), node) == null;
             case PROMOTE ->
-                standing == MemberRegister.Standing.VOTER
-                        && KnownMembers.member(members().learners(), node) == null;
+                standing == Standing.VOTER && KnownMembers.member(members().learners(), node) == null;
             case ADD, ADD_LEARNER, TRANSFER -> false;
         };
     }
@@ -390,13 +318,10 @@ public final class Membership {
     }
 
     private @Nullable String replicasOn(String node) {
-        ShardPlaces places = shards;
-        List<String> there = places == null
-                ? List.of()
-                : places.shards().stream()
-                        .filter(shard -> places.nodes(shard).contains(node))
-                        .map(String::valueOf)
-                        .toList();
+        List<String> there = shards.shards().stream()
+                .filter(shard -> shards.nodes(shard).contains(node))
+                .map(String::valueOf)
+                .toList();
         return there.isEmpty()
                 ? null
                 : "'" + node + "' has replicas of these shards: " + String.join(", ", there)
@@ -404,15 +329,15 @@ public final class Membership {
     }
 
     private boolean isInvited(String node) {
-        MemberRegister.Standing standing = register.standingNow(node);
-        return standing != null && standing != MemberRegister.Standing.REMOVED;
+        Standing standing = register.standingNow(node);
+        return standing != null && standing != Standing.REMOVED;
     }
 
-    private static MemberRegister.Standing standing(MemberChange change) {
+    private static Standing standing(MemberChange change) {
         return switch (change) {
-            case ADD, PROMOTE, TRANSFER -> MemberRegister.Standing.VOTER;
-            case ADD_LEARNER -> MemberRegister.Standing.LEARNER;
-            case REMOVE -> MemberRegister.Standing.REMOVED;
+            case ADD, PROMOTE, TRANSFER -> Standing.VOTER;
+            case ADD_LEARNER -> Standing.LEARNER;
+            case REMOVE -> Standing.REMOVED;
         };
     }
 
@@ -433,7 +358,7 @@ public final class Membership {
                             learner,
                             true,
                             () -> transport.connect(node),
-                            () -> register.set(node, MemberRegister.Standing.VOTER, failure -> {}),
+                            () -> register.set(node, Standing.VOTER, failure -> {}),
                             failure -> done.accept(isTakenOut(node) ? null : failure));
         } else if (change == MemberChange.REMOVE) {
             replica.changes().dismiss(node, done); // Even if it is no member yet: it may be joining now.

@@ -122,7 +122,7 @@ public final class PeerStatusTable {
                     : logRoom - bytesBehind.applyAsLong(lastIndex);
         }
 
-        byte[] encode() {
+        public byte[] encode() {
             BodyWriter out = new BodyWriter(192)
                     .text(member)
                     .text(http)
@@ -145,7 +145,7 @@ public final class PeerStatusTable {
             return out.bytes();
         }
 
-        static PeerStatus decode(byte[] body) {
+        public static PeerStatus decode(byte[] body) {
             BodyReader in = new BodyReader(body);
             String member = in.text();
             String http = in.text();
@@ -482,7 +482,7 @@ public final class PeerStatusTable {
      * Returns whether a node has answered recently and its connection is open. A process that dies loses its
      * connection. Always true for this node.
      */
-    boolean isReachable(String node) {
+    public boolean isReachable(String node) {
         Heard last = heard.get(node);
         return node.equals(transport.identity().node())
                 || (last != null && isRecent(last) && transport.trouble(node).isEmpty());

@@ -125,11 +125,11 @@ public final class MessageIds {
     private MessageIds() {}
 
     /**
-     * Returns whether a message may be sent to a node whatever {@link #NEWEST} it reports. The first messages of shards
-     * are sent only at a level at which each node knows them.
+     * Returns whether a message may be sent to a node whatever {@link #NEWEST} it reports. {@link #TIME} and the first
+     * messages of shards are sent only at a level at which each node knows them.
      */
     public static boolean isKnownToAll(int message) {
-        return message <= NEWEST_UNREPORTED || (message >= SHARD_STATUS && message <= SHARD_COMPARE);
+        return message <= NEWEST_UNREPORTED || message == TIME || (message >= SHARD_STATUS && message <= SHARD_COMPARE);
     }
 
     /** Returns whether a message for shard 0 travels on the root's connection. Later ones address the node itself. */

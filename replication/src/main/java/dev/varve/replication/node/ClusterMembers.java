@@ -3,16 +3,15 @@ package dev.varve.replication.node;
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.Users;
-import dev.varve.replication.group.ShardPlaces;
+import dev.varve.replication.levels.ExpiryLevel;
+import dev.varve.replication.levels.LevelRaising;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
-import dev.varve.replication.members.ExpiryLevel;
 import dev.varve.replication.members.InitialCatchUp;
 import dev.varve.replication.members.JoinAdmission;
 import dev.varve.replication.members.JoinRequester;
 import dev.varve.replication.members.KnownMembers;
 import dev.varve.replication.members.LeaderTime;
-import dev.varve.replication.members.LevelRaising;
 import dev.varve.replication.members.LogSpace;
 import dev.varve.replication.members.MemberAddresses;
 import dev.varve.replication.members.MemberChange;
@@ -20,10 +19,10 @@ import dev.varve.replication.members.MemberRegister;
 import dev.varve.replication.members.Membership;
 import dev.varve.replication.members.PeerAddressBook;
 import dev.varve.replication.members.PeerStatusTable;
-import dev.varve.replication.members.SecretQuestions;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.transfer.StateFetcher;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.replication.users.SecretQuestions;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;
@@ -36,7 +35,6 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -79,7 +77,7 @@ final class ClusterMembers {
      * @param book the known addresses of the other nodes
      * @param fetcher brings this node up to date if it needs more than the leader's log has
      * @param users the users of the store, whose rights the leader checks
-     * @param shards the shards, which may keep nodes from joining or leaving
+     * @param host has the shards, which may keep nodes from joining or leaving
      * @param http returns the address of this node's HTTP port; empty until it is known
      */
     ClusterMembers(
@@ -91,7 +89,7 @@ final class ClusterMembers {
             StateFetcher fetcher,
             GroupPeers peers,
             Users users,
-            ShardPlaces shards,
+            ShardHost host,
             Supplier<String> http) {
         Executor blocking = node.blocking();
         this.http = http;
@@ -113,14 +111,14 @@ final class ClusterMembers {
                 new JoinRequester(replica, transport, known, options.told(), book, blocking, ticker, fetcher::behind);
         this.admission = new JoinAdmission(
                 replica, transport, known, options.told(), register, book, statuses, blocking, ticker);
-        admission.holdWhile(shards::holdsJoins);
-        this.membership =
-                new Membership(replica, peers.leaderTransfer(), peers::leader, transport, known, register, users);
-        membership.keepNodesOf(shards);
+        admission.holdWhile(host.places()::holdsJoins);
+        this.membership = new Membership(
+                replica, peers.leaderTransfer(), host.peers(), transport, known, register, users, host.places());
         this.time = new LeaderTime(replica, statuses, () -> known.members().voters(), transport, blocking);
 
-        new SecretQuestions(transport, peers::others, statuses).share(users.uses());
+        new SecretQuestions(host.peers(), peers::others, statuses::isReachable).share(transport, users.uses());
         this.levels = new LevelRaising(
+                host.peers(),
                 transport,
                 known,
                 admission,
@@ -181,7 +179,7 @@ final class ClusterMembers {
             Sender sender,
             long deadlineNanos,
             Consumer<@Nullable StoreException> callback) {
-        membership.change(change, node, sender, left(deadlineNanos), callback);
+        membership.change(new Membership.Request(change, node == null ? "" : node, sender), deadlineNanos, callback);
     }
 
     /** See {@link Membership#staysLearner}. */
@@ -196,7 +194,7 @@ final class ClusterMembers {
 
     /** Raises the level of the cluster if needed; see {@link Replica#requireLevel}. */
     void requireLevel(int level, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
-        levels.require(level, left(deadlineNanos).getAsLong(), callback);
+        levels.require(level, TimeUnit.NANOSECONDS.toMillis(deadlineNanos - ticker.nanos()), callback);
     }
 
     /** See {@link LevelRaising#adopt}. */
@@ -207,10 +205,6 @@ final class ClusterMembers {
     /** See {@link LevelRaising#check}. */
     void checkLevel(int level, Consumer<@Nullable StoreException> callback) {
         levels.check(level, callback);
-    }
-
-    private LongSupplier left(long deadlineNanos) {
-        return () -> TimeUnit.NANOSECONDS.toMillis(deadlineNanos - ticker.nanos());
     }
 
     private void raise(int level, Consumer<@Nullable StoreException> callback) {

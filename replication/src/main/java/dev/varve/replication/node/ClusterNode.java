@@ -3,7 +3,6 @@ package dev.varve.replication.node;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Sender;
 import dev.varve.commands.users.Users;
-import dev.varve.replication.members.ClientQuestions;
 import dev.varve.replication.members.ClusterDiscovery;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
@@ -30,9 +29,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
@@ -68,12 +65,11 @@ public final class ClusterNode implements ServedStore {
     private final List<StoreListener> listeners = new ArrayList<>();
 
     private volatile String http = "";
-    private volatile ClientQuestions.Answerer answerer = ClientQuestions.Answerer.NONE;
     private volatile @Nullable Port port;
     private volatile RootReplica replica;
 
     /** The connections and their users. A rebuilt node is a new member, and gets a new port. */
-    private record Port(RaftTransport transport, ScanCursors cursors, ClientQuestions clients) {}
+    private record Port(RaftTransport transport, ScanCursors cursors) {}
 
     /**
      * Starts a node. If its directory is empty, the node founds a cluster or searches for one, however long that takes.
@@ -240,18 +236,11 @@ public final class ClusterNode implements ServedStore {
                         defaults.connectMillis()),
                 environment.ticker());
         addresses.keepFresh(coldReads, transport::schedule);
-        CursorQuestions questions = new CursorQuestions(
-                transport, () -> peers().configuration(), () -> peers().statuses(), environment.ticker());
+        CursorQuestions questions =
+                new CursorQuestions(host.peers(), () -> peers().configuration(), () -> peers().statuses());
         ScanCursors cursors = new ScanCursors(store.nodeId(), environment, questions);
-        questions.answer(cursors);
-        port = new Port(
-                transport,
-                cursors,
-                new ClientQuestions(
-                        transport,
-                        () -> peers().others(),
-                        () -> peers().statuses(),
-                        question -> answerer.answer(question)));
+        CursorQuestions.answer(transport, cursors);
+        port = new Port(transport, cursors);
         host.listening(transport);
         return transport;
     }
@@ -350,16 +339,6 @@ public final class ClusterNode implements ServedStore {
     @Override
     public @Nullable String leader() {
         return replica.members().leaderAddress();
-    }
-
-    @Override
-    public void answerBy(ClientQuestions.Answerer own) {
-        answerer = own;
-    }
-
-    @Override
-    public CompletableFuture<Map<String, byte[]>> askOthers(byte[] question) {
-        return Objects.requireNonNull(port).clients.ask(question);
     }
 
     @Override

@@ -10,7 +10,7 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.group.LeaderSequencer;
 import dev.varve.replication.group.QuickCallback;
 import dev.varve.replication.group.ShardPlaces;
-import dev.varve.replication.members.LevelRequests;
+import dev.varve.replication.levels.LevelRequests;
 import dev.varve.replication.members.PeerStatusTable;
 import dev.varve.replication.members.ShardStatuses;
 import dev.varve.replication.members.ShardTime;
@@ -48,7 +48,6 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
     private final ShardPlaces places;
     private final Ticker ticker;
     private final ShardUsers users;
-    private final ShardUsers.Writer usersWriter;
     private final ShardTime time;
     private final LevelRequests levels;
     private final VoterChange voters;
@@ -97,13 +96,19 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
         this.time = new ShardTime(raft(), transport, root::micros, this::mayDecide);
         // The root obeys --max-level. A shard copies any level that the root has.
         this.levels = new LevelRequests(
-                transport, this::level, ClusterLevel.HIGHEST, this::leader, this::copyLevel, this::copyLevel);
+                host.peers(),
+                transport,
+                this::level,
+                ClusterLevel.HIGHEST,
+                this::leader,
+                this::copyLevel,
+                this::copyLevel);
         raft().takeLevelFrom(() -> root.replica().level());
         this.voters = new VoterChange(raft(), transport, peers().statuses(), store.nodeId());
         this.pages = new MergePages(this, host.peers(), catchUpRate());
         transport.handle(MergePages.PAGE.number(), MergePages.PAGE.handledBy(pages::answer));
         this.parent = parentOf(store.state());
-        this.usersWriter = users.answer(transport, requests(), () -> leadingTerm() != 0, this::lacksChild);
+        users.answer(transport, requests(), () -> leadingTerm() != 0, this::lacksChild);
         requests().holdBackBy(new CommandLevel((level, _, callback) -> copyForCommand(level, callback), this::level));
     }
 
@@ -320,10 +325,6 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
                 });
             }
         });
-    }
-
-    ShardUsers.Writer usersWriter() {
-        return usersWriter;
     }
 
     /**

@@ -4,12 +4,14 @@ import dev.varve.commands.SourcePages;
 import dev.varve.commands.shards.MergeHost;
 import dev.varve.commands.shards.PageReply;
 import dev.varve.commands.shards.PageRequest;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.replication.transfer.ByteRate;
+import dev.varve.replication.users.ShardUsers;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.io.IoErrors;
@@ -137,7 +139,10 @@ final class MergePages implements MergeHost {
         if (revision == 0 || replica.usersRevision() >= revision) {
             callback.accept(null);
         } else {
-            replica.usersWriter().write(revision, 0, isWritten -> callback.accept(isWritten ? null : lacksUsers()));
+            ShardUsers.Request request = new ShardUsers.Request(revision, 0);
+            var _ = peers.send(peers.node(), replica.shard(), ShardUsers.WRITE, request, Tenant.SYSTEM, peers.in(0))
+                    .whenComplete((isWritten, failure) ->
+                            callback.accept(failure == null && isWritten ? null : lacksUsers()));
         }
     }
 

@@ -10,10 +10,10 @@ import dev.varve.commands.SystemRows;
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.shards.ShardView;
 import dev.varve.commands.users.Users;
+import dev.varve.replication.group.AppliedQuestions;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.group.GroupWaits;
 import dev.varve.replication.group.RaftProposer;
-import dev.varve.replication.members.AppliedQuestions;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.MemberRegister;
@@ -172,6 +172,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 store,
                 raft,
                 transport,
+                host.peers(),
                 environment,
                 options.electionMillis(),
                 peers::leader,
@@ -186,10 +187,11 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         requests.onRangeDelete(options.profile().observer()::deleted);
         requests.raiseLevelBy(
                 (level, callback) -> requireLevel(level, environment.ticker().nanos() + RAISE_NANOS, callback));
-        this.applied = new AppliedQuestions(transport, peers::others, environment.ticker());
+        this.applied = new AppliedQuestions(host.peers(), transport, peers::others);
         applied.answer(revisions::await);
         this.snapshots = new SharedSnapshots(store, revisions, transport, coldReads, environment.ticker());
-        this.repair = new ReplicaRepair(store, raft, transport, peers::otherVoters, loop::failed, environment.ticker());
+        this.repair = new ReplicaRepair(
+                store, raft, transport, host.peers(), peers::otherVoters, loop::failed, environment.ticker());
     }
 
     /** Lets the replica take its full part. Closes it if that fails. */

@@ -1,6 +1,7 @@
 package dev.varve.replication.node;
 
 import dev.varve.storage.StoreException;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +27,16 @@ public final class RootMembers {
     public boolean isRemoved(String name) {
         RootReplica replica = root.get();
         return replica != null && replica.members().isRemoved(name);
+    }
+
+    /** Returns the other members that have lately answered. */
+    public List<String> reachable() {
+        RootReplica replica = root.get();
+        return replica == null
+                ? List.of()
+                : replica.peers().others().stream()
+                        .filter(replica.peers().statuses()::isReachable)
+                        .toList();
     }
 
     /** Returns whether a node is known to answer a message. Its last report counts, also if it is silent now. */

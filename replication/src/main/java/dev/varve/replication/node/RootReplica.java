@@ -44,18 +44,9 @@ final class RootReplica extends ReplicatedStore {
             Supplier<String> http)
             throws IOException {
         super(node, host, loop, store, transport, new Role(() -> known, store::revision, http, () -> ""));
-        this.members = new ClusterMembers(
-                node, store, transport, book, raft(), fetcher(), peers(), known, host.places(), http);
+        this.members = new ClusterMembers(node, store, transport, book, raft(), fetcher(), peers(), known, host, http);
         this.users = new ClusterUsers(
-                raft(),
-                known,
-                requests(),
-                transport,
-                peers()::leader,
-                peers()::others,
-                revisions()::await,
-                host::awaitShards,
-                node.environment().ticker());
+                raft(), known, requests(), transport, host.peers(), peers()::others, host::awaitShards);
     }
 
     @Override

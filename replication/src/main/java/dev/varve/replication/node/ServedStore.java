@@ -1,7 +1,6 @@
 package dev.varve.replication.node;
 
 import dev.varve.commands.Sender;
-import dev.varve.replication.members.ClientQuestions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.MemberChange;
 import dev.varve.replication.scans.ScanCursors;
@@ -10,8 +9,6 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreListener;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -67,14 +64,6 @@ public interface ServedStore extends AutoCloseable {
 
     /** Returns the positions of unfinished scans. It may be replaced later, so callers must not keep it. */
     ScanCursors cursors();
-
-    /** Sets who answers the other members' questions about this node's clients. */
-    default void answerBy(ClientQuestions.Answerer answerer) {}
-
-    /** Asks the other members about their clients; see {@link ClientQuestions#ask}. Never blocks. */
-    default CompletableFuture<Map<String, byte[]>> askOthers(byte[] question) {
-        return CompletableFuture.completedFuture(Map.of());
-    }
 
     /** Returns the users of the store. */
     ServedUsers users();

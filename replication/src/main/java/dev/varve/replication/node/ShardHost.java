@@ -13,7 +13,6 @@ import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.Envelope;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.replication.transport.Timers;
-import dev.varve.replication.users.ShardUsers;
 import dev.varve.replication.users.UserSpread;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
@@ -101,7 +100,16 @@ public final class ShardHost {
 
     /** The parts that end with the port of the node. */
     private record Port(
-            RaftTransport transport, Map<Integer, RaftTransport> callers, ShardStatuses statuses, UserSpread users) {}
+            RaftTransport network,
+            RaftTransport transport,
+            Map<Integer, RaftTransport> callers,
+            ShardStatuses statuses,
+            UserSpread users) {
+
+        RaftTransport receiver(int message) {
+            return MessageIds.belongsToRoot(message) ? network : transport;
+        }
+    }
 
     ShardHost(NodeParts node) {
         this.node = node;
@@ -190,7 +198,7 @@ public final class ShardHost {
         handlers.put(number, handler);
         Port open = port;
         if (open != null) {
-            open.transport.handle(number, handler);
+            open.receiver(number).handle(number, handler);
         }
     }
 
@@ -488,20 +496,15 @@ public final class ShardHost {
     /** Called when the node has opened its port. */
     synchronized void listening(RaftTransport network) {
         RaftTransport transport = network.serving(Envelope.NODE);
-        handlers.forEach(transport::handle);
-        port = new Port(
+        Port open = new Port(
+                network,
                 transport,
                 new ConcurrentHashMap<>(),
                 new ShardStatuses(transport, this::running),
-                new UserSpread(
-                        places, this::transport, this::usersWriter, members::answers, this::usersRevisionOfLeader));
+                new UserSpread(peers, places, this::usersRevisionOfLeader));
+        handlers.forEach((number, handler) -> open.receiver(number).handle(number, handler));
+        port = open;
         directory.network = network;
-    }
-
-    private ShardUsers.Writer usersWriter(int shard) {
-        HostedShard hosted = shards.get(shard);
-        HostedReplica replica = hosted == null ? null : hosted.replica();
-        return replica == null ? (_, _, callback) -> callback.accept(false) : replica.usersWriter();
     }
 
     private long usersRevisionOfLeader() {

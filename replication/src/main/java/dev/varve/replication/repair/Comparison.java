@@ -1,7 +1,6 @@
 package dev.varve.replication.repair;
 
-import dev.varve.replication.transport.CallFuture;
-import dev.varve.replication.transport.RaftTransport;
+import dev.varve.replication.rpc.Peers;
 import dev.varve.storage.Store;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.CorruptionException;
@@ -14,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
@@ -36,7 +36,7 @@ final class Comparison {
     private static final byte[] END = IndexKey.endOf(0xffff);
 
     private final StateMachine state;
-    private final RaftTransport transport;
+    private final Peers calls;
     private final BooleanSupplier cancelled;
     private final Map<String, PeerSnapshot> snapshots = new TreeMap<>();
     private final Map<String, String> failures = new TreeMap<>();
@@ -48,9 +48,9 @@ final class Comparison {
      *
      * @param cancelled checked repeatedly
      */
-    Comparison(Store store, RaftTransport transport, BooleanSupplier cancelled) {
+    Comparison(Store store, Peers calls, BooleanSupplier cancelled) {
         this.state = store.state();
-        this.transport = transport;
+        this.calls = calls;
         this.cancelled = cancelled;
     }
 
@@ -114,14 +114,15 @@ final class Comparison {
      * Otherwise returns the newest revision of those that refused.
      */
     private long register(List<String> peers, long wanted) {
-        Map<String, CallFuture> answers = new TreeMap<>();
-        peers.forEach(peer -> answers.put(peer, PeerSnapshot.request(transport, peer, wanted, TIMEOUT_MILLIS)));
+        Map<String, CompletableFuture<byte[]>> answers = new TreeMap<>();
+        peers.forEach(
+                peer -> answers.put(peer, PeerSnapshot.request(calls, state.shard(), peer, wanted, TIMEOUT_MILLIS)));
         failures.clear();
         long refusedAt = -1;
-        for (Map.Entry<String, CallFuture> answer : answers.entrySet()) {
+        for (Map.Entry<String, CompletableFuture<byte[]>> answer : answers.entrySet()) {
             String peer = answer.getKey();
             try {
-                snapshots.put(peer, PeerSnapshot.opened(transport, peer, answer.getValue()));
+                snapshots.put(peer, new PeerSnapshot(calls, state.shard(), peer, answer.getValue()));
             } catch (PeerSnapshot.RefusedException e) {
                 refusedAt = Math.max(refusedAt, e.visibleRevision());
                 failures.put(peer, String.valueOf(e.getMessage()));
@@ -140,7 +141,7 @@ final class Comparison {
     }
 
     private ReplicaDigests compare(long revision) throws IOException {
-        String self = transport.identity().node();
+        String self = calls.node();
         sums.put(self, new long[2]);
         snapshots.keySet().forEach(peer -> sums.put(peer, new long[2]));
         byte[] start = new byte[0];

@@ -1,25 +1,29 @@
 package dev.varve.replication.repair;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.transport.CallFuture;
-import dev.varve.replication.transport.RaftTransport;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Rpc;
+import dev.varve.replication.rpc.Tasks;
+import dev.varve.storage.StoreException;
 import dev.varve.storage.maintenance.RepairSource;
 import dev.varve.storage.versions.RangeDigest;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
+import java.util.concurrent.CompletableFuture;
 
 /** The store of another node as of one revision: see {@link SharedSnapshots}. Its calls block. Not thread-safe. */
 final class PeerSnapshot implements RepairSource {
 
     private static final long CALL_MILLIS = 5_000;
+    private static final Tenant TENANT = Tenant.user("(repairs)");
 
-    private final RaftTransport transport;
+    private final Peers calls;
+    private final int shard;
     private final String peer;
     private final long id;
     private final long revision;
@@ -42,11 +46,14 @@ final class PeerSnapshot implements RepairSource {
         }
     }
 
-    private PeerSnapshot(RaftTransport transport, String peer, long id, long revision) {
-        this.transport = transport;
+    /** Takes the answer to a {@link #request}. Fails like {@link #open}. */
+    PeerSnapshot(Peers calls, int shard, String peer, CompletableFuture<byte[]> answer) throws IOException {
+        BodyReader in = await(peer, answer);
+        this.calls = calls;
+        this.shard = shard;
         this.peer = peer;
-        this.id = id;
-        this.revision = revision;
+        this.id = in.i64();
+        this.revision = in.i64();
     }
 
     /**
@@ -56,23 +63,18 @@ final class PeerSnapshot implements RepairSource {
      * @param timeoutMillis how long the other node may wait for the revision
      * @throws RefusedException if the other node has passed the revision, or does not reach it in time
      */
-    static PeerSnapshot open(RaftTransport transport, String peer, long at, int timeoutMillis) throws IOException {
-        return opened(transport, peer, request(transport, peer, at, timeoutMillis));
+    static PeerSnapshot open(Peers calls, int shard, String peer, long at, int timeoutMillis) throws IOException {
+        return new PeerSnapshot(calls, shard, peer, request(calls, shard, peer, at, timeoutMillis));
     }
 
-    /** Like {@link #open}, but does not wait. {@link #opened} takes the answer. */
-    static CallFuture request(RaftTransport transport, String peer, long at, int timeoutMillis) {
+    /** Like {@link #open}, but does not wait. */
+    static CompletableFuture<byte[]> request(Peers calls, int shard, String peer, long at, int timeoutMillis) {
         return send(
-                transport,
+                calls,
+                shard,
                 peer,
                 MessageIds.SNAPSHOT,
-                new BodyWriter(12).i64(at).i32(timeoutMillis).bytes());
-    }
-
-    /** Waits for the answer to a {@link #request}. Fails like {@link #open}. */
-    static PeerSnapshot opened(RaftTransport transport, String peer, CallFuture answer) throws IOException {
-        BodyReader in = await(peer, answer);
-        return new PeerSnapshot(transport, peer, in.i64(), in.i64());
+                new BodyWriter(12).i64(at).i32(timeoutMillis));
     }
 
     String peer() {
@@ -86,7 +88,7 @@ final class PeerSnapshot implements RepairSource {
 
     @Override
     public List<Row> rows(byte[] start, byte[] end) throws IOException {
-        BodyReader in = call(transport, peer, MessageIds.ROWS, range(start, end));
+        BodyReader in = ask(MessageIds.ROWS, start, end);
         List<Row> rows = new ArrayList<>();
         try {
             for (int kind = in.u8(); kind != 0; kind = in.u8()) {
@@ -106,40 +108,30 @@ final class PeerSnapshot implements RepairSource {
 
     /** Returns the digest of a range. */
     RangeDigest digest(byte[] start, byte[] end) throws IOException {
-        BodyReader in = call(transport, peer, MessageIds.DIGEST, range(start, end));
+        BodyReader in = ask(MessageIds.DIGEST, start, end);
         return new RangeDigest(in.i64(), in.i64(), null);
     }
 
-    private byte[] range(byte[] start, byte[] end) {
-        return new BodyWriter(64).i64(id).shortBytes(start).shortBytes(end).bytes();
+    private BodyReader ask(int number, byte[] start, byte[] end) throws IOException {
+        BodyWriter range = new BodyWriter(64).i64(id).shortBytes(start).shortBytes(end);
+        return await(peer, send(calls, shard, peer, number, range));
     }
 
-    private static BodyReader call(RaftTransport transport, String peer, int number, byte[] body) throws IOException {
-        return await(peer, send(transport, peer, number, body));
+    private static CompletableFuture<byte[]> send(Peers calls, int shard, String peer, int number, BodyWriter body) {
+        Rpc<byte[], byte[]> rpc = Rpc.of(number, Codec.BYTES, Codec.BYTES);
+        return calls.tasks().start(TENANT, () -> calls.call(peer, shard, rpc, body.bytes(), calls.in(CALL_MILLIS)));
     }
 
-    private static CallFuture send(RaftTransport transport, String peer, int number, byte[] body) {
-        CallFuture answer = new CallFuture();
-        transport.call(peer, number, body, CALL_MILLIS, answer);
-        return answer;
-    }
-
-    private static BodyReader await(String peer, CallFuture answer) throws IOException {
+    private static BodyReader await(String peer, CompletableFuture<byte[]> answer) throws IOException {
         try {
-            BodyReader in = new BodyReader(answer.get(2 * CALL_MILLIS, TimeUnit.MILLISECONDS));
+            BodyReader in = new BodyReader(Tasks.join(answer));
             if (in.u8() == 0) {
                 String why = in.text();
                 throw new RefusedException("'" + peer + "' refused the request: " + why, in.i64());
             }
             return in;
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new IOException("interrupted while waiting for the answer of '" + peer + "'", e);
-        } catch (TimeoutException e) {
-            throw new IOException("'" + peer + "' did not answer", e);
-        } catch (ExecutionException e) {
-            Throwable cause = e.getCause() == null ? e : e.getCause();
-            throw new IOException("'" + peer + "' did not answer: " + cause.getMessage(), e);
+        } catch (StoreException e) {
+            throw new IOException(e.getMessage(), e);
         } catch (IllegalArgumentException e) {
             throw new IOException("cannot decode the answer of '" + peer + "': " + e.getMessage(), e);
         }
@@ -148,7 +140,6 @@ final class PeerSnapshot implements RepairSource {
     @Override
     public void close() {
         // Without an answer, the other node releases the revision itself when nobody has asked for a while.
-        var _ = send(
-                transport, peer, MessageIds.RELEASE, new BodyWriter(8).i64(id).bytes());
+        var _ = send(calls, shard, peer, MessageIds.RELEASE, new BodyWriter(8).i64(id));
     }
 }

@@ -3,6 +3,7 @@ package dev.varve.replication.repair;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.replication.node.ClusterNode;
 import dev.varve.replication.raft.ReplicaNode;
+import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Entry;
 import dev.varve.storage.Lookup;
@@ -55,6 +56,7 @@ public final class ReplicaRepair {
     private final Store store;
     private final ReplicaNode replica;
     private final RaftTransport transport;
+    private final Peers calls;
     private final Supplier<List<String>> peers;
     private final Rebuilding rebuilding;
     private final Ticker ticker;
@@ -104,12 +106,14 @@ public final class ReplicaRepair {
             Store store,
             ReplicaNode replica,
             RaftTransport transport,
+            Peers calls,
             Supplier<List<String>> peers,
             Rebuilding rebuilding,
             Ticker ticker) {
         this.store = store;
         this.replica = replica;
         this.transport = transport;
+        this.calls = calls;
         this.peers = peers;
         this.rebuilding = rebuilding;
         this.ticker = ticker;
@@ -263,7 +267,8 @@ public final class ReplicaRepair {
         for (int i = 0; i < names.size(); i++) {
             String peer = names.get(Math.floorMod(first.get() + i, names.size()));
             try {
-                PeerSnapshot snapshot = PeerSnapshot.open(transport, peer, SharedSnapshots.NOW, SNAPSHOT_MILLIS);
+                PeerSnapshot snapshot =
+                        PeerSnapshot.open(calls, transport.shard(), peer, SharedSnapshots.NOW, SNAPSHOT_MILLIS);
                 if (snapshot.revision() >= leastRevision) {
                     return snapshot;
                 }
@@ -300,7 +305,7 @@ public final class ReplicaRepair {
 
     private void compare(Asked callback, Consumer<String> failed) {
         try {
-            ReplicaDigests digests = new Comparison(store, transport, thread::isStopping).run(peers.get());
+            ReplicaDigests digests = new Comparison(store, calls, thread::isStopping).run(peers.get());
             last = digests;
             if (!digests.differences().isEmpty()) {
                 logger.error(

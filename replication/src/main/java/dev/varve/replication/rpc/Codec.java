@@ -24,6 +24,9 @@ public record Codec<T>(
 
     public static final Codec<Empty> EMPTY = of(_ -> new byte[0], _ -> Empty.EMPTY);
 
+    /** One byte, which is 1 for true. */
+    public static final Codec<Boolean> BOOLEAN = ofFields((out, yes) -> out.u8(yes ? 1 : 0), in -> in.u8() == 1);
+
     /** An answer that is a success or a failure, in the bytes of an {@link Outcome}. */
     public static final Codec<Empty> OUTCOME = new Codec<>(
             _ -> CommandCodec.encode(new Outcome.Committed(0)),

@@ -18,6 +18,9 @@ import java.util.SequencedMap;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Calls {@linkplain #call one node}, {@linkplain #leader the leader} of a group, {@linkplain #anyReplica any replica}
@@ -85,6 +88,40 @@ public final class Peers {
     /** Returns the deadline so long from now. */
     public Deadline in(long millis) {
         return Deadline.in(ticker, millis);
+    }
+
+    // ---- Between tasks and callbacks ----
+
+    /** Like {@link Tasks#start}, but the result completes on a worker. So its callbacks may read files. */
+    public <T> CompletableFuture<T> start(Tenant tenant, Supplier<T> work) {
+        return tasks.start(tenant, work).whenCompleteAsync((_, _) -> {}, this::offTask);
+    }
+
+    /** Like {@link #start}, for a callback that receives null, or why the work has failed. */
+    public void run(Tenant tenant, Runnable work, Consumer<@Nullable StoreException> callback) {
+        var _ = start(tenant, () -> {
+                    work.run();
+                    return Empty.EMPTY;
+                })
+                .whenComplete((_, failure) -> callback.accept(failure == null ? null : Tasks.reason(failure)));
+    }
+
+    /**
+     * Like {@link Tasks#await}, but a worker begins the operation. That suits a call of a Raft node, which may read its
+     * log, and must not queue behind the reads of a slow disk.
+     */
+    public void awaitOnWorker(Consumer<Consumer<@Nullable StoreException>> operation) {
+        Tasks.await(done -> offTask(() -> {
+            try {
+                operation.accept(done);
+            } catch (RuntimeException e) {
+                done.accept(Tasks.reason(e));
+            }
+        }));
+    }
+
+    private void offTask(Runnable work) {
+        directory.transport(0, MessageIds.STATUS).offLoop(work);
     }
 
     // ---- One node ----

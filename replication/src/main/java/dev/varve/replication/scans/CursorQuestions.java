@@ -1,15 +1,16 @@
 package dev.varve.replication.scans;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.members.PeerStatusTable;
-import dev.varve.replication.messages.BodyReader;
-import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.transport.CallCallback;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Deadline;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.format.RaftConfiguration;
-import dev.varve.storage.io.Ticker;
-import java.util.OptionalInt;
-import java.util.concurrent.TimeUnit;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -18,43 +19,39 @@ import org.jspecify.annotations.Nullable;
 /** Asks other members for the keys behind their {@linkplain ScanCursors cursors}, and answers them. Thread-safe. */
 public final class CursorQuestions implements ScanCursors.Others {
 
+    /** Asks for the key behind a cursor, for a user. */
+    public record Question(long cursor, String user) {}
+
+    public static final Rpc<Question, Optional<byte[]>> CALL = Rpc.of(
+            MessageIds.CURSOR,
+            Codec.ofFields((out, it) -> out.i64(it.cursor).text(it.user), in -> new Question(in.i64(), in.textOr(""))),
+            Codec.ofFields(
+                    (out, key) -> key.isPresent() ? out.u8(1).shortBytes(key.get()) : out.u8(0),
+                    in -> in.u8() == 0 ? Optional.empty() : Optional.of(in.shortBytes())));
+
     /** A member that does not answer in this time has probably died, and its cursors with it. */
     private static final long ANSWER_MILLIS = 2000;
 
     /** Pause before another attempt while a member has not reported yet which messages it answers. */
     private static final long PAUSE_MILLIS = 20;
 
-    private final RaftTransport transport;
+    private final Peers peers;
     private final Supplier<RaftConfiguration> members;
     private final Supplier<PeerStatusTable> statuses;
-    private final Ticker ticker;
 
-    public CursorQuestions(
-            RaftTransport transport,
-            Supplier<RaftConfiguration> members,
-            Supplier<PeerStatusTable> statuses,
-            Ticker ticker) {
-        this.transport = transport;
+    public CursorQuestions(Peers peers, Supplier<RaftConfiguration> members, Supplier<PeerStatusTable> statuses) {
+        this.peers = peers;
         this.members = members;
         this.statuses = statuses;
-        this.ticker = ticker;
     }
 
     /** Answers the questions of other members from now on. */
-    public void answer(ScanCursors own) {
-        transport.handle(MessageIds.CURSOR, (from, body, reply) -> {
-            BodyReader in = new BodyReader(body);
-            long cursor = in.i64();
-            byte[] key = own.given(cursor);
-            own.pass(in.textOr(""), cursor);
-            reply.answer(
-                    key == null
-                            ? new BodyWriter(1).u8(0).bytes()
-                            : new BodyWriter(3 + key.length)
-                                    .u8(1)
-                                    .shortBytes(key)
-                                    .bytes());
-        });
+    public static void answer(RaftTransport transport, ScanCursors own) {
+        transport.handle(CALL.number(), CALL.handledBy(it -> {
+            byte[] key = own.given(it.cursor);
+            own.pass(it.user, it.cursor);
+            return CompletableFuture.completedFuture(Optional.ofNullable(key));
+        }));
     }
 
     @Override
@@ -67,48 +64,15 @@ public final class CursorQuestions implements ScanCursors.Others {
                 .orElse(null);
         if (node == null) {
             callback.accept(null);
-        } else {
-            long patience = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(ANSWER_MILLIS);
-            ask(
-                    node,
-                    new BodyWriter(64).i64(cursor).text(user).bytes(),
-                    Math.min(deadlineNanos - patience, 0) + patience,
-                    callback);
+            return;
         }
-    }
-
-    private void ask(String node, byte[] question, long deadlineNanos, Consumer<byte @Nullable []> callback) {
-        OptionalInt newest = statuses.get().newestMessage(node);
-        long leftMillis = TimeUnit.NANOSECONDS.toMillis(deadlineNanos - ticker.nanos());
-        if (leftMillis <= 0) {
-            callback.accept(null);
-        } else if (newest.isEmpty()) {
-            transport.schedule(() -> ask(node, question, deadlineNanos, callback), PAUSE_MILLIS);
-        } else if (newest.getAsInt() < MessageIds.CURSOR) {
-            callback.accept(null);
-        } else {
-
-            transport.call(node, MessageIds.CURSOR, question, leftMillis, new Answered(callback));
-        }
-    }
-
-    private record Answered(Consumer<byte @Nullable []> callback) implements CallCallback {
-
-        @Override
-        public void answered(byte[] body) {
-            byte[] key;
-            try {
-                BodyReader in = new BodyReader(body);
-                key = in.u8() == 0 ? null : in.shortBytes();
-            } catch (IllegalArgumentException e) {
-                key = null;
-            }
-            callback.accept(key);
-        }
-
-        @Override
-        public void failed(boolean unsent, String why) {
-            callback.accept(null);
-        }
+        Deadline deadline = peers.at(deadlineNanos).atMost(ANSWER_MILLIS);
+        var _ = peers.start(Tenant.user(user), () -> {
+                    while (statuses.get().newestMessage(node).isEmpty() && !deadline.hasPassed()) {
+                        deadline.sleep(PAUSE_MILLIS);
+                    }
+                    return peers.call(node, 0, CALL, new Question(cursor, user), deadline);
+                })
+                .whenComplete((key, failure) -> callback.accept(failure == null ? key.orElse(null) : null));
     }
 }

@@ -358,14 +358,14 @@ public final class RaftTransport implements AutoCloseable {
         return ready;
     }
 
-    /** Runs a task at once, but passes it to a worker if this thread is the event loop and a worker has room. */
+    /** Runs a task at once. The event loop and a virtual thread pass it to a worker instead, if one has room. */
     public void offLoop(Runnable task) {
-        if (network.loop.inEventLoop()) {
+        if (network.loop.inEventLoop() || Thread.currentThread().isVirtual()) {
             try {
                 workers().execute(task);
                 return;
             } catch (RejectedExecutionException e) {
-                logger.debug("no worker is free, so the event loop runs a task", e);
+                logger.debug("no worker is free, so this thread runs a task", e);
             }
         }
         task.run();

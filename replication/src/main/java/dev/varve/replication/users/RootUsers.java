@@ -1,9 +1,10 @@
 package dev.varve.replication.users;
 
 import dev.varve.commands.users.Users;
+import dev.varve.replication.group.AppliedQuestions;
 
 /** The users in this node's replica of the root, as its shards see them. They never go back. Thread-safe. */
-public interface RootUsers extends ClusterUsers.Applied {
+public interface RootUsers extends AppliedQuestions.Applied {
 
     /** Returns the users. Another object may replace them, so callers must not keep it. */
     Users known();

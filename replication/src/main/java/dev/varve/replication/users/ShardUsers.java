@@ -5,8 +5,10 @@ import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
 import dev.varve.replication.group.GroupRequests;
-import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Deadline;
+import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
@@ -16,7 +18,7 @@ import dev.varve.storage.format.UserRows;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.IntPredicate;
@@ -44,6 +46,26 @@ public final class ShardUsers {
 
     /** The leader waits so long for its own root. Then it is asked again. */
     static final long WAIT_MILLIS = 1000;
+
+    /**
+     * Asks to write the row. The answer says whether it is committed.
+     *
+     * @param child unless it is 0, the answer is yes only if this child will inherit the row
+     */
+    public record Request(long revision, int child) {}
+
+    public static final Rpc<Request, Boolean> WRITE = Rpc.of(
+                    MessageIds.SHARD_USERS,
+                    Codec.<Request>ofFields((out, it) -> out.i64(it.revision), in -> new Request(in.i64(), 0)),
+                    Codec.BOOLEAN)
+            .urgent();
+
+    public static final Rpc<Request, Boolean> WRITE_FOR_CHILD = Rpc.of(
+                    MessageIds.SHARD_CHILD_USERS,
+                    Codec.<Request>ofFields(
+                            (out, it) -> out.i64(it.revision).i32(it.child), in -> new Request(in.i64(), in.i32())),
+                    Codec.BOOLEAN)
+            .urgent();
 
     private final StateMachine state;
     private final RootUsers root;
@@ -115,51 +137,40 @@ public final class ShardUsers {
                 cause);
     }
 
-    /** Takes a request to write a revision, and reports whether the row is committed. Never blocks. */
-    @FunctionalInterface
-    public interface Writer {
-
-        /** Writes the row. Unless {@code child} is 0, the answer is yes only if that child will inherit the row. */
-        void write(long wanted, int child, Consumer<Boolean> callback);
-    }
-
     /**
-     * Starts to answer other nodes, and to write the row while this node leads the shard.
+     * Starts to answer the nodes, and to write the row while this node leads the shard.
      *
      * @param lacksChild returns whether the replica has applied no split with a child
-     * @return what takes the requests of this node
      */
-    public Writer answer(
+    public void answer(
             RaftTransport transport, GroupRequests requests, BooleanSupplier leads, IntPredicate lacksChild) {
-        Writer writer = (wanted, child, caller) -> {
+        Rpc.Handler<Request, Boolean> handler = it -> {
+            CompletableFuture<Boolean> answer = new CompletableFuture<>();
             // In this order: a split that the replica lacks after it has the row follows that row in the log.
-            Consumer<Boolean> callback =
-                    has -> caller.accept(has && (child == 0 || (revision >= wanted && lacksChild.test(child))));
-            long present = revision();
-            if (present >= wanted || !leads.getAsBoolean()) {
-                callback.accept(present >= wanted && present != UNREADABLE);
-                return;
-            }
-            // The commands behind the row are checked against the users of this node.
-            long deadlineNanos = state.environment().ticker().nanos() + TimeUnit.MILLISECONDS.toNanos(WAIT_MILLIS);
-            root.await(wanted, deadlineNanos, late -> {
-                if (late != null) {
-                    callback.accept(false);
-                } else { // This may be the thread that applies the root's log.
-                    transport.scheduleOnWorker(() -> write(wanted, requests, callback), 0);
-                }
-            });
+            Consumer<Boolean> callback = has ->
+                    answer.complete(has && (it.child == 0 || (revision >= it.revision && lacksChild.test(it.child))));
+            transport.offLoop(() -> ensure(it.revision, transport, requests, leads.getAsBoolean(), callback));
+            return answer;
         };
-        for (int message : List.of(MessageIds.SHARD_USERS, MessageIds.SHARD_CHILD_USERS)) {
-            transport.handle(message, (from, body, reply) -> {
-                BodyReader in = new BodyReader(body);
-                writer.write(
-                        in.i64(),
-                        message == MessageIds.SHARD_USERS ? 0 : in.i32(),
-                        yes -> reply.answer(new byte[] {(byte) (yes ? 1 : 0)}));
-            });
+        List.of(WRITE, WRITE_FOR_CHILD).forEach(rpc -> transport.handle(rpc.number(), rpc.handledBy(handler)));
+    }
+
+    private void ensure(
+            long wanted, RaftTransport transport, GroupRequests requests, boolean leads, Consumer<Boolean> callback) {
+        long present = revision();
+        if (present >= wanted || !leads) {
+            callback.accept(present >= wanted && present != UNREADABLE);
+            return;
         }
-        return (wanted, child, callback) -> transport.scheduleOnWorker(() -> writer.write(wanted, child, callback), 0);
+        // The commands behind the row are checked against the users of this node.
+        root.await(
+                wanted, Deadline.in(state.environment().ticker(), WAIT_MILLIS).nanos(), late -> {
+                    if (late != null) {
+                        callback.accept(false);
+                    } else { // This may be the thread that applies the root's log.
+                        transport.scheduleOnWorker(() -> write(wanted, requests, callback), 0);
+                    }
+                });
     }
 
     private synchronized void write(long wanted, GroupRequests requests, Consumer<Boolean> callback) {

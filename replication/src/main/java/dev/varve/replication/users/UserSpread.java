@@ -1,19 +1,20 @@
 package dev.varve.replication.users;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.group.ShardPlaces;
-import dev.varve.replication.messages.BodyWriter;
-import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.transport.CallFuture;
+import dev.varve.replication.rpc.Deadline;
+import dev.varve.replication.rpc.Empty;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.transport.RaftTransport;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
-import java.util.function.BiPredicate;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
-import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
@@ -33,10 +34,13 @@ public final class UserSpread {
     /** A shard is overdue when so many looks in a row have found that it lacks the revision. */
     private static final int OVERDUE_LOOKS = 5;
 
+    /** Clients can cause many waits. So the questions, which end those waits, have a share of their own. */
+    private static final Tenant QUESTIONS = Tenant.user("(users of shards)");
+
+    private static final Tenant WAITS = Tenant.user("(waits for shards)");
+
+    private final Peers peers;
     private final ShardPlaces places;
-    private final IntFunction<RaftTransport> transports;
-    private final IntFunction<ShardUsers.Writer> local;
-    private final BiPredicate<String, Integer> answers;
     private final LongSupplier revision;
 
     /** The highest revision that each shard is known to have. */
@@ -51,7 +55,8 @@ public final class UserSpread {
     /** The questions without an answer. A silent node delays no question to another one. */
     private final Set<Question> open = ConcurrentHashMap.newKeySet();
 
-    private final Set<Waiter> waiters = ConcurrentHashMap.newKeySet();
+    /** Completes when the next shard confirms a revision. */
+    private final AtomicReference<CompletableFuture<Empty>> progress = new AtomicReference<>(new CompletableFuture<>());
 
     /**
      * A recovery may lose the row, so an answer holds for one epoch.
@@ -62,24 +67,10 @@ public final class UserSpread {
 
     private record Question(int shard, int child, String node) {}
 
-    private record Waiter(Supplier<List<Integer>> shards, long revision, CompletableFuture<Void> done) {}
-
-    /**
-     * @param transports returns the transport that calls a shard
-     * @param local returns what asks this node's replica of a shard. A node may not reach its own address
-     * @param answers returns whether a node knows a message
-     * @param revision returns the revision of the users if this node leads the root, and else 0
-     */
-    public UserSpread(
-            ShardPlaces places,
-            IntFunction<RaftTransport> transports,
-            IntFunction<ShardUsers.Writer> local,
-            BiPredicate<String, Integer> answers,
-            LongSupplier revision) {
-        this.answers = answers;
+    /** @param revision returns the revision of the users if this node leads the root, and else 0 */
+    public UserSpread(Peers peers, ShardPlaces places, LongSupplier revision) {
+        this.peers = peers;
         this.places = places;
-        this.transports = transports;
-        this.local = local;
         this.revision = revision;
     }
 
@@ -121,10 +112,8 @@ public final class UserSpread {
 
     private void await(
             Supplier<List<Integer>> shards, long wanted, long timeoutMillis, Consumer<List<Integer>> callback) {
-        Waiter waiter = new Waiter(shards, wanted, new CompletableFuture<>());
-        waiters.add(waiter);
-        var _ = waiter.done.orTimeout(timeoutMillis, TimeUnit.MILLISECONDS).whenComplete((_, _) -> {
-            waiters.remove(waiter);
+        Deadline deadline = peers.in(timeoutMillis);
+        peers.run(WAITS, () -> askUntilConfirmed(shards, wanted, deadline), _ -> {
             List<Integer> lacking = lacking(shards.get(), wanted);
             missed.addAll(lacking);
             // While its parent lacks the row, it is unknown whether a child exists.
@@ -132,7 +121,21 @@ public final class UserSpread {
                     .filter(shard -> !lacking.contains(places.splittingParent(shard)))
                     .toList());
         });
-        serve(waiter);
+    }
+
+    private void askUntilConfirmed(Supplier<List<Integer>> shards, long wanted, Deadline deadline) {
+        Deadline nextRound = peers.in(0);
+        while (true) {
+            CompletableFuture<Empty> confirmed = Objects.requireNonNull(progress.get());
+            List<Integer> lacking = lacking(shards.get(), wanted);
+            if (lacking.isEmpty() || deadline.hasPassed()) {
+                return;
+            } else if (nextRound.hasPassed()) {
+                ask(lacking, Math.max(wanted, revision.getAsLong()));
+                nextRound = deadline.atMost(LOOK_MILLIS);
+            }
+            var _ = nextRound.await(confirmed);
+        }
     }
 
     private void look() {
@@ -142,16 +145,6 @@ public final class UserSpread {
         missed.retainAll(lacking);
         lacking.forEach(shard -> looks.merge(shard, 1, (before, one) -> Math.min(OVERDUE_LOOKS, before + one)));
         ask(lacking, wanted);
-        waiters.forEach(this::serve);
-    }
-
-    private void serve(Waiter waiter) {
-        List<Integer> lacking = lacking(waiter.shards.get(), waiter.revision);
-        if (lacking.isEmpty()) {
-            waiter.done.complete(null);
-        } else {
-            ask(lacking, Math.max(waiter.revision, revision.getAsLong()));
-        }
     }
 
     /** A child that is only planned will inherit the row of its parent. */
@@ -181,9 +174,7 @@ public final class UserSpread {
             places.nodes(shard).forEach(node -> ask(new Question(shard, 0, node), wanted));
             int parent = places.splittingParent(shard);
             if (parent != 0) {
-                places.nodes(parent).stream()
-                        .filter(node -> answers.test(node, MessageIds.SHARD_CHILD_USERS))
-                        .forEach(node -> ask(new Question(parent, shard, node), wanted));
+                places.nodes(parent).forEach(node -> ask(new Question(parent, shard, node), wanted));
             }
         }
     }
@@ -193,33 +184,19 @@ public final class UserSpread {
             return;
         }
         Group group = group(question.shard, question.child);
-        var _ = send(question, wanted).whenComplete((yes, failure) -> {
-            open.remove(question);
-            if (failure == null && yes) {
-                written.merge(group, wanted, Math::max);
-                waiters.stream()
-                        .filter(each ->
-                                lacking(each.shards.get(), each.revision).isEmpty())
-                        .forEach(each -> each.done.complete(null));
-            }
-        });
-    }
-
-    private CompletableFuture<Boolean> send(Question question, long wanted) {
-        RaftTransport transport = transports.apply(question.shard);
-        if (question.node.equals(transport.identity().node())) {
-            CompletableFuture<Boolean> here = new CompletableFuture<>();
-            local.apply(question.shard).write(wanted, question.child, here::complete);
-            return here.orTimeout(ANSWER_MILLIS, TimeUnit.MILLISECONDS);
-        }
-        CallFuture answer = new CallFuture();
-        BodyWriter body = new BodyWriter(Long.BYTES + Integer.BYTES).i64(wanted);
-        int message = MessageIds.SHARD_USERS;
-        if (question.child != 0) {
-            message = MessageIds.SHARD_CHILD_USERS;
-            body.i32(question.child);
-        }
-        transport.callUrgently(question.node, message, body.bytes(), ANSWER_MILLIS, answer);
-        return answer.thenApply(yes -> yes.length > 0 && yes[0] == 1);
+        Rpc<ShardUsers.Request, Boolean> rpc = question.child == 0 ? ShardUsers.WRITE : ShardUsers.WRITE_FOR_CHILD;
+        ShardUsers.Request request = new ShardUsers.Request(wanted, question.child);
+        var _ = peers.tasks()
+                .start(
+                        QUESTIONS,
+                        () -> peers.call(question.node, question.shard, rpc, request, peers.in(ANSWER_MILLIS)))
+                .whenComplete((yes, failure) -> {
+                    open.remove(question);
+                    if (failure == null && yes) {
+                        written.merge(group, wanted, Math::max);
+                        Objects.requireNonNull(progress.getAndSet(new CompletableFuture<>()))
+                                .complete(Empty.EMPTY);
+                    }
+                });
     }
 }

@@ -1,6 +1,19 @@
 /**
- * Changes the users of a cluster. {@link dev.varve.replication.users.UserWriter} decides the changes on the node that
- * leads, one after another. {@link dev.varve.replication.users.ClusterUsers} takes them on any node.
+ * Changes the users, and brings each change to all nodes and shards.
+ *
+ * <p>Read in this order:
+ *
+ * <ol>
+ *   <li>{@link dev.varve.replication.users.ServedUsers} is what a server sees:
+ *       {@link dev.varve.replication.users.LocalUsers} on a single server, and
+ *       {@link dev.varve.replication.users.ClusterUsers} in a cluster. The latter takes a change on any node, and asks
+ *       the leader.
+ *   <li>{@link dev.varve.replication.users.UserWriter} decides the changes on the leader, one after another.
+ *   <li>{@link dev.varve.replication.users.UserSpread} asks each shard to note a change.
+ *       {@link dev.varve.replication.users.ShardUsers} writes that row, and holds the shard back until the
+ *       {@link dev.varve.replication.users.RootUsers} of its node have the change.
+ *   <li>{@link dev.varve.replication.users.SecretQuestions} asks all members when a secret was last used.
+ * </ol>
  */
 @NullMarked
 package dev.varve.replication.users;

@@ -38,13 +38,7 @@ class MembershipTest {
             });
             CompletableFuture<@Nullable StoreException> ended = new CompletableFuture<>();
             long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-            node.membership()
-                    .change(
-                            change,
-                            "c",
-                            Sender.ANONYMOUS,
-                            () -> TimeUnit.NANOSECONDS.toMillis(end - System.nanoTime()),
-                            ended::complete);
+            node.membership().change(new Membership.Request(change, "c", Sender.ANONYMOUS), end, ended::complete);
             return ended.get(60, TimeUnit.SECONDS);
         }
     }

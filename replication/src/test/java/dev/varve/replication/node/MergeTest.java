@@ -284,9 +284,8 @@ class MergeTest {
         long usersRevision = current("n1", 0).revision();
         until(
                 "the source has a later row of users",
-                () -> leader(UPPER) instanceof HostedReplica source
-                        && HostedShards.<Boolean>result(
-                                done -> source.usersWriter().write(usersRevision, 0, done)));
+                () -> HostedShards.<Boolean>result(
+                        done -> cluster.node("n1").shards().userSpread().require(UPPER, usersRevision, done)));
         List<Future<?>> writers = List.of(writeAllTheTime("a"), writeAllTheTime("z"));
         MergePlan plan = plan(1, LOWER, UPPER);
 

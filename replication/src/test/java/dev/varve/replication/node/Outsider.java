@@ -1,6 +1,7 @@
 package dev.varve.replication.node;
 
 import dev.varve.commands.users.Users;
+import dev.varve.replication.group.ShardPlaces;
 import dev.varve.replication.members.JoinAdmission;
 import dev.varve.replication.members.JoinRequester;
 import dev.varve.replication.members.KnownMembers;
@@ -14,6 +15,7 @@ import dev.varve.replication.members.SyncLatency;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.raft.ReplicaOptions;
 import dev.varve.replication.raft.SilentListener;
+import dev.varve.replication.rpc.Calls;
 import dev.varve.replication.transport.Peers;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Store;
@@ -118,7 +120,27 @@ public final class Outsider implements AutoCloseable {
                 Runnable::run,
                 Ticker.system());
         return new Membership(
-                replica, handOver, () -> "a", own, known, register, new Users(store.state(), () -> 0, Runnable::run));
+                replica,
+                handOver,
+                Calls.of(own),
+                own,
+                known,
+                register,
+                new Users(store.state(), () -> 0, Runnable::run),
+                new NoShards());
+    }
+
+    private static final class NoShards implements ShardPlaces {
+
+        @Override
+        public List<Integer> shards() {
+            return List.of();
+        }
+
+        @Override
+        public List<String> nodes(int shard) {
+            return List.of();
+        }
     }
 
     @Override

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.replication.node.InProcessCluster;
+import dev.varve.replication.rpc.Calls;
 import dev.varve.replication.transport.Peers;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Store;
@@ -45,7 +46,8 @@ class ComparisonTest {
     }
 
     private void assertAllAreCompared() throws IOException {
-        ReplicaDigests digests = new Comparison(store, peers.start("n1"), threads::isShutdown).run(List.of("n2", "n3"));
+        ReplicaDigests digests =
+                new Comparison(store, Calls.of(peers.start("n1")), threads::isShutdown).run(List.of("n2", "n3"));
         assertThat(digests.equal()).as(digests.toString()).isTrue();
         assertThat(digests.nodes()).hasSize(3);
     }

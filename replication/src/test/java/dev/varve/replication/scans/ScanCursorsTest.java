@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.replication.members.PeerStatusTable;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.raft.MemberStatus;
+import dev.varve.replication.rpc.Calls;
 import dev.varve.replication.transport.CallHandler;
 import dev.varve.replication.transport.Peers;
 import dev.varve.replication.transport.RaftTransport;
@@ -131,7 +132,7 @@ class ScanCursorsTest {
             RaftTransport b = network.start("b");
             PeerStatusTable statuses = new PeerStatusTable(
                     a, Set.of("b"), (node, member, address) -> {}, "", Ticker.system(), () -> status);
-            new CursorQuestions(b, () -> members, () -> statuses, Ticker.system()).answer(given);
+            CursorQuestions.answer(b, given);
             CallHandler answer = Peers.handler(b, MessageIds.CURSOR);
             b.handle(MessageIds.CURSOR, (from, body, reply) -> {
                 questions.incrementAndGet();
@@ -139,7 +140,8 @@ class ScanCursorsTest {
             });
             var _ = new PeerStatusTable(b, Set.of(), (node, member, address) -> {}, "", Ticker.system(), () -> status);
 
-            CursorQuestions others = new CursorQuestions(a, () -> members, () -> statuses, Ticker.system());
+            CursorQuestions others =
+                    new CursorQuestions(Calls.of(a, statuses::newestMessage), () -> members, () -> statuses);
             ScanCursors asking = new ScanCursors("a:1", Environment.system(), others);
             CompletableFuture<byte @Nullable []> found = new CompletableFuture<>();
             asking.find(

@@ -1,8 +1,17 @@
 package dev.varve.service.admin;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.NodeReports.Missing;
 import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Deadline;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Rpc;
+import dev.varve.replication.rpc.Tasks;
+import dev.varve.storage.StoreException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -70,19 +79,39 @@ public final class Questions {
         public static final Answers NONE = new Answers(Map.of(), List.of());
     }
 
+    private static final Rpc<byte[], byte[]> CALL = Rpc.of(MessageIds.QUESTION, Codec.BYTES, Codec.BYTES);
     private static final byte[] NO_ANSWER = {};
+    private static final long ANSWER_MILLIS = 1000;
+
+    /** After this time nobody waits for an answer. A question that stayed open would keep its place on the link. */
+    private static final long ABANDONED_MILLIS = 3 * ANSWER_MILLIS;
+
+    /** Clients can cause many questions, which must leave room for the node's own calls. */
+    private static final Tenant TENANT = Tenant.user("(questions)");
 
     private final ServedStore served;
     private final Map<Integer, Answerer> answerers = new ConcurrentHashMap<>();
 
     Questions(ServedStore served) {
         this.served = served;
+        ShardHost host = served.shards();
+        if (host != null) {
+            host.serve(CALL, question -> answerInTime(host.peers(), question));
+        }
     }
 
     /** Answers the questions on a topic from now on. */
     public void answer(Topic topic, Answerer answerer) {
         answerers.put(topic.number, answerer);
-        served.answerBy(this::answerHere);
+    }
+
+    private CompletableFuture<byte[]> answerInTime(Peers peers, byte[] question) {
+        CompletableFuture<byte[]> answer = answerHere(question).toCompletableFuture();
+        Deadline deadline = peers.in(ABANDONED_MILLIS);
+        CompletableFuture<byte[]> inTime = answer.isDone()
+                ? answer
+                : peers.tasks().start(TENANT, () -> deadline.await(answer) ? answer.join() : NO_ANSWER);
+        return inTime.exceptionally(_ -> NO_ANSWER);
     }
 
     private CompletionStage<byte[]> answerHere(byte[] question) {
@@ -102,7 +131,24 @@ public final class Questions {
         byte[] body = new byte[1 + question.length];
         body[0] = (byte) topic.number;
         System.arraycopy(question, 0, body, 1, question.length);
-        return served.askOthers(body).thenApply(replies -> sort(replies, served.view()));
+        ShardHost host = served.shards();
+        CompletableFuture<Map<String, byte[]>> replies = host == null
+                ? CompletableFuture.completedFuture(Map.of())
+                : host.peers()
+                        .start(TENANT, () -> ask(host.peers(), host.members().reachable(), body));
+        return replies.exceptionally(_ -> Map.of()).thenApply(each -> sort(each, served.view()));
+    }
+
+    /** A silent node is missing. The reply of a node that is too old is empty. */
+    private static Map<String, byte[]> ask(Peers peers, List<String> nodes, byte[] question) {
+        Peers.Answers<byte[]> answers = peers.all(nodes, ShardHost.NODE, CALL, question, peers.in(ANSWER_MILLIS));
+        Map<String, byte[]> replies = new TreeMap<>(answers.values());
+        answers.failures().forEach((node, failure) -> {
+            if (Tasks.reason(failure).kind() == StoreException.Kind.UNSUPPORTED_VERSION) {
+                replies.put(node, NO_ANSWER);
+            }
+        });
+        return replies;
     }
 
     /** @param replies an empty reply comes from a node that does not know the topic, or does not serve clients yet */

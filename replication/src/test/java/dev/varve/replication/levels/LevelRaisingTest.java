@@ -1,10 +1,15 @@
-package dev.varve.replication.members;
+package dev.varve.replication.levels;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.replication.members.ClusterView;
+import dev.varve.replication.members.JoinAdmission;
+import dev.varve.replication.members.KnownMembers;
+import dev.varve.replication.members.PeerStatusTable;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.Outsider;
 import dev.varve.replication.raft.MemberStatus;
+import dev.varve.replication.rpc.Calls;
 import dev.varve.replication.transport.Peers;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
@@ -35,8 +40,8 @@ class LevelRaisingTest {
     private final Outsider.Lone node = Outsider.Lone.start(leader);
     private final KnownMembers known = new KnownMembers(node.store().nodeId());
     private final JoinAdmission admission = Outsider.admission(node.replica(), leader, known);
-    private final LevelRaising raising =
-            new LevelRaising(leader, known, admission, level::get, WANTED, () -> "a", (wanted, callback) -> {
+    private final LevelRaising raising = new LevelRaising(
+            Calls.of(leader), leader, known, admission, level::get, WANTED, () -> "a", (wanted, callback) -> {
                 assertThat(admission.pause()).as("a node may join now").isFalse();
                 level.set(wanted);
                 callback.accept(null);
@@ -70,7 +75,7 @@ class LevelRaisingTest {
                 level,
                 0,
                 0,
-                PeerStatusTable.PeerStatus.UNKNOWN,
+                0,
                 "",
                 MessageIds.NEWEST,
                 false,
@@ -108,7 +113,7 @@ class LevelRaisingTest {
 
     @Test
     void aNodeThatIsTooOldIsToldWhichVersionItNeeds() {
-        assertThat(LevelRaising.tooOld("d", 0, 1))
+        assertThat(JoinAdmission.tooOld("d", 0, 1))
                 .contains("node 'd' needs a newer Varve", "this one has level 1", "run version " + ClusterView.BUILD);
     }
 
@@ -121,8 +126,21 @@ class LevelRaisingTest {
     }
 
     @Test
+    void aLeaderOfTheFirstVersionCountsAsUnableToRaiseIt() throws Exception {
+        leader.handle(MessageIds.LEVEL, (_, _, reply) -> reply.fail("this node does not handle the message"));
+        LevelRequests.Raise never = (_, _, _) -> {};
+        CompletableFuture<@Nullable StoreException> done = new CompletableFuture<>();
+
+        new LevelRequests(Calls.of(voter), voter, () -> 0, WANTED, () -> "a", never, never)
+                .require(WANTED, 30_000, done::complete);
+
+        assertThat(done.get()).hasMessageContainingAll("node 'a'", "Upgrade all nodes first");
+    }
+
+    @Test
     void aFollowerHasTheLeaderRaiseIt() throws Exception {
         LevelRaising follower = new LevelRaising(
+                Calls.of(voter),
                 voter,
                 known,
                 Outsider.admission(node.replica(), voter, known),

@@ -1,15 +1,19 @@
-package dev.varve.replication.members;
+package dev.varve.replication.group;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.replication.rpc.Calls;
 import dev.varve.replication.transport.Peers;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.io.Ticker;
 import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 
+@Timeout(60)
 class AppliedQuestionsTest {
 
     @Test
@@ -17,9 +21,9 @@ class AppliedQuestionsTest {
         try (Peers peers = new Peers()) {
             RaftTransport transport = peers.start("a").child();
             Ticker ticker = Ticker.system();
-            AppliedQuestions questions = new AppliedQuestions(transport, List::of, ticker);
+            AppliedQuestions questions = new AppliedQuestions(Calls.of(transport), transport, List::of);
             long deadlineNanos = ticker.nanos() + TimeUnit.DAYS.toNanos(1);
-            List<String> answers = new CopyOnWriteArrayList<>();
+            BlockingQueue<String> answers = new LinkedBlockingQueue<>();
             questions.count(1, 1, deadlineNanos, count -> answers.add("open " + count));
             assertThat(answers).isEmpty();
 
@@ -27,7 +31,7 @@ class AppliedQuestionsTest {
             transport.close();
             questions.count(1, 1, deadlineNanos, count -> answers.add("later " + count));
 
-            assertThat(answers).containsExactly("open 0", "later 0");
+            assertThat(List.of(answers.take(), answers.take())).containsExactlyInAnyOrder("open 0", "later 0");
         }
     }
 }

@@ -1,6 +1,9 @@
-package dev.varve.replication.members;
+package dev.varve.replication.levels;
 
 import dev.varve.commands.OverdueKeys;
+import dev.varve.replication.members.KnownMembers;
+import dev.varve.replication.members.NodeProfile;
+import dev.varve.replication.members.PeerStatusTable;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.format.ClusterLevel;

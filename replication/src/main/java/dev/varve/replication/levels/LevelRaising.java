@@ -1,17 +1,22 @@
-package dev.varve.replication.members;
+package dev.varve.replication.levels;
 
-import dev.varve.replication.messages.BodyWriter;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.replication.members.JoinAdmission;
+import dev.varve.replication.members.KnownMembers;
+import dev.varve.replication.members.PeerStatusTable.PeerStatus;
 import dev.varve.replication.messages.MessageIds;
-import dev.varve.replication.transport.CallCallback;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Deadline;
+import dev.varve.replication.rpc.Empty;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.format.ClusterLevel;
+import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.concurrent.ConcurrentSkipListSet;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
@@ -25,11 +30,16 @@ import org.jspecify.annotations.Nullable;
  */
 public final class LevelRaising {
 
-    private static final long ASK_MILLIS = 5000;
+    /** Asks another node for its status, without telling it an address. */
+    public static final Rpc<Empty, PeerStatus> STATUS = Rpc.of(
+            MessageIds.STATUS,
+            Codec.ofFields((out, _) -> out.text(""), _ -> Empty.EMPTY),
+            Codec.of(PeerStatus::encode, PeerStatus::decode));
 
     /** Pause before another attempt while a node is joining or the level is being raised. */
     private static final long PAUSE_MILLIS = 100;
 
+    private final Peers peers;
     private final RaftTransport transport;
     private final KnownMembers known;
     private final JoinAdmission admission;
@@ -50,6 +60,7 @@ public final class LevelRaising {
      * @param leader returns the name of the leader, or null if it is unknown
      */
     public LevelRaising(
+            Peers peers,
             RaftTransport transport,
             KnownMembers known,
             JoinAdmission admission,
@@ -57,6 +68,7 @@ public final class LevelRaising {
             int highest,
             Supplier<@Nullable String> leader,
             Row row) {
+        this.peers = peers;
         this.transport = transport;
         this.known = known;
         this.admission = admission;
@@ -64,6 +76,7 @@ public final class LevelRaising {
         this.highest = highest;
         this.row = row;
         this.requests = new LevelRequests(
+                peers,
                 transport,
                 level,
                 highest,
@@ -87,9 +100,9 @@ public final class LevelRaising {
         if (wanted <= level.getAsInt()) {
             callback.accept(null);
         } else if (wanted > highest) {
-            callback.accept(forbidden(wanted, "node '" + transport.identity().node() + "'", highest));
+            callback.accept(forbidden(wanted, "node '" + peers.node() + "'", highest));
         } else {
-            askMembers(wanted, callback);
+            peers.run(LevelRequests.TENANT, () -> askMembers(wanted), callback);
         }
     }
 
@@ -113,47 +126,43 @@ public final class LevelRaising {
                         + ClusterLevel.oldestVersion(maxLevel));
     }
 
-    /** Returns why the leader refuses a node that cannot read the level of the cluster. */
-    static String tooOld(String node, int reads, int has) {
-        return "node '" + node + "' needs a newer Varve: it can read clusters up to level " + reads
-                + ", and this one has level " + has + "; run version " + ClusterView.BUILD
-                + " on it, as the leader does, or a later one";
-    }
-
+    /** Holds back joins before it returns, so that a founder has its level before the first node joins. */
     private void raise(int wanted, long timeoutMillis, Consumer<@Nullable StoreException> callback) {
-        if (!admission.pause()) {
-            if (timeoutMillis > PAUSE_MILLIS) {
-                transport.scheduleOnWorker(() -> require(wanted, timeoutMillis - PAUSE_MILLIS, callback), PAUSE_MILLIS);
-                return;
-            }
+        Deadline deadline = peers.in(timeoutMillis);
+        if (admission.pause()) {
+            writeAfter(() -> askMembers(wanted), wanted, callback);
+        } else if (timeoutMillis > PAUSE_MILLIS) {
+            peers.run(
+                    LevelRequests.TENANT,
+                    () -> deadline.sleep(PAUSE_MILLIS),
+                    failure -> require(
+                            wanted, failure == null && !transport.isClosed() ? deadline.leftMillis() : 0, callback));
+        } else {
             callback.accept(busy());
-            return;
         }
-        Consumer<@Nullable StoreException> done = failure -> {
-            admission.resume();
-            callback.accept(failure);
-        };
-        askMembers(wanted, refusal -> {
-            if (refusal == null) {
-                row.write(wanted, done);
-            } else {
-                done.accept(refusal);
-            }
-        });
     }
 
     /** Asks no member. They all have agreed before the shard got the level, and the lost ones cannot answer. */
     private void writeAdopted(int ofShard, Consumer<@Nullable StoreException> callback) {
         if (ofShard <= level.getAsInt()) {
             callback.accept(null);
-        } else if (!admission.pause()) {
-            callback.accept(busy());
+        } else if (admission.pause()) {
+            writeAfter(() -> {}, ofShard, callback);
         } else {
-            row.write(Math.max(ofShard, level.getAsInt()), failure -> {
-                admission.resume();
-                callback.accept(failure);
-            });
+            callback.accept(busy());
         }
+    }
+
+    /** Writes the row unless a check throws. Then lets nodes join again. */
+    private void writeAfter(Runnable check, int wanted, Consumer<@Nullable StoreException> callback) {
+        Runnable steps = () -> {
+            check.run();
+            peers.awaitOnWorker(done -> row.write(Math.max(wanted, level.getAsInt()), done));
+        };
+        peers.run(Tenant.SYSTEM, steps, failure -> {
+            admission.resume();
+            callback.accept(failure);
+        });
     }
 
     private static StoreException busy() {
@@ -161,54 +170,28 @@ public final class LevelRaising {
                 Kind.OVERLOADED, "a node is joining, or the level is being raised already; nothing was written");
     }
 
-    /** The callback receives null if all members can read a level, or why they cannot. */
-    private void askMembers(int wanted, Consumer<@Nullable StoreException> callback) {
+    /** Throws unless all members can read a level. */
+    private void askMembers(int wanted) {
         Set<String> members = new TreeSet<>(known.members().voters());
         members.addAll(known.members().learners());
-        Set<String> unable = new ConcurrentSkipListSet<>();
-        AtomicReference<@Nullable StoreException> forbidden = new AtomicReference<>();
-        AtomicInteger open = new AtomicInteger(1 + members.size());
-        Runnable answered = () -> {
-            if (open.decrementAndGet() == 0) {
-                callback.accept(unable.isEmpty() ? null : refusal(wanted, unable, forbidden.get()));
-            }
-        };
-        for (String member : members) {
-            String node = MessageIds.node(member);
-            boolean self = node.equals(transport.identity().node());
-            if (!self || highest < wanted) {
-                unable.add(node);
-            }
-            if (self) {
-                answered.run();
-                continue;
-            }
-            byte[] body = new BodyWriter(2).text("").bytes();
-            transport.call(node, MessageIds.STATUS, body, ASK_MILLIS, new CallCallback() {
-                @Override
-                public void answered(byte[] answer) {
-                    try {
-                        PeerStatusTable.PeerStatus status = PeerStatusTable.PeerStatus.decode(answer);
-                        if (status.member().equals(member) && status.level() >= wanted) {
-                            unable.remove(node);
-                        } else if (status.limitsLevel() && status.level() < wanted) {
-                            forbidden.set(forbidden(wanted, "node '" + node + "'", status.level()));
-                        }
-                    } finally {
-                        answered.run();
-                    }
-                }
-
-                @Override
-                public void failed(boolean unsent, String why) {
-                    answered.run();
-                }
-            });
+        Set<String> unable =
+                new TreeSet<>(members.stream().map(MessageIds::node).toList());
+        List<String> others =
+                unable.stream().filter(node -> !node.equals(peers.node())).toList();
+        if (highest >= wanted) {
+            unable.remove(peers.node());
         }
-        answered.run();
-    }
-
-    private static StoreException refusal(int wanted, Set<String> unable, @Nullable StoreException forbidden) {
-        return forbidden != null ? forbidden : refusal(wanted, "node '" + String.join("', '", unable) + "'");
+        peers.all(others, 0, STATUS, Empty.EMPTY, peers.in(LevelRequests.ASK_MILLIS))
+                .values()
+                .forEach((node, status) -> {
+                    if (members.contains(status.member()) && status.level() >= wanted) {
+                        unable.remove(node);
+                    } else if (status.limitsLevel() && status.level() < wanted) {
+                        throw forbidden(wanted, "node '" + node + "'", status.level());
+                    }
+                });
+        if (!unable.isEmpty()) {
+            throw refusal(wanted, "node '" + String.join("', '", unable) + "'");
+        }
     }
 }

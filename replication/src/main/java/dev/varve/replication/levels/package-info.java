@@ -1,0 +1,20 @@
+/**
+ * Raises the level of a cluster, so that no node writes what an older one would misread.
+ *
+ * <p>Read in this order:
+ *
+ * <ol>
+ *   <li>{@link dev.varve.replication.levels.LevelRequests} brings a request for a level to the leader of the root or of
+ *       a shard.
+ *   <li>{@link dev.varve.replication.levels.LevelRaising} runs on the leader of the root. It asks all members, and
+ *       writes the row.
+ *   <li>{@link dev.varve.replication.levels.ExpiryLevel} requests the level that keys with a deadline need.
+ * </ol>
+ *
+ * <p>In the package {@code node}, {@code CommandLevel} holds commands back until the level is there, and
+ * {@code HostedReplica} copies it from the root to a shard.
+ */
+@NullMarked
+package dev.varve.replication.levels;
+
+import org.jspecify.annotations.NullMarked;
