@@ -67,7 +67,8 @@ import org.junit.jupiter.api.io.TempDir;
  *
  * <p>From 0.3.0 on, a {@link JobQueue} through each node also uses collections, scripts, channels and blocked pops.
  *
- * <p>From 0.4.0 on, each mix of versions also changes a library of functions, a quota and a field that expires.
+ * <p>From 0.4.0 on, each mix of versions also changes a library of functions, a quota and a field that expires. It
+ * invites and removes a node, and compares the replicas.
  *
  * <p>A cluster of 0.4.0 or later must keep its level without {@code --max-level}. Earlier ones get that option.
  *
@@ -265,6 +266,7 @@ class RollingUpgradeTest {
         changeUsers(next(name));
         if (olderHasShards()) {
             changeLibraryAndQuota(name);
+            changeMembersAndCompare(next(name));
         }
         assertThat(level()).as("the level, which must allow the way back").isEqualTo(olderLevel);
     }
@@ -406,6 +408,24 @@ class RollingUpgradeTest {
         }
         for (String name : NAMES) {
             callUntil(name, "+OK", "SET", "quota/more", version);
+        }
+    }
+
+    /** Asks a node that does not lead. A comparison may find no common revision under load, and is then repeated. */
+    private void changeMembersAndCompare(String through) {
+        try (VarveClient admin = client(through, adminSecret)) {
+            admin.change("POST", "/v1/cluster/members?id=absent&learner=true");
+            admin.change("DELETE", "/v1/cluster/members?id=absent");
+            await(through, "the replicas are equal", () -> {
+                try {
+                    return admin.document("POST", "/v1/cluster/compare", null, null)
+                            .text()
+                            .startsWith("{\"equal\":true");
+                } catch (VarveException e) {
+                    System.out.println(e.getMessage());
+                    return false;
+                }
+            });
         }
     }
 
