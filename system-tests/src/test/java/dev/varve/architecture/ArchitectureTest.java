@@ -9,6 +9,7 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
 import dev.varve.commands.offences.WholeHeap;
 import dev.varve.server.http.offences.StoreReader;
+import dev.varve.service.offences.OwnCall;
 import dev.varve.storage.format.offences.Offences;
 import dev.varve.storage.index.offences.Higher;
 import java.io.IOException;
@@ -33,8 +34,8 @@ class ArchitectureTest {
     private static final JavaClasses PRODUCT = new ClassFileImporter()
             .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
             .importPackages("dev.varve");
-    private static final JavaClasses OFFENCES =
-            new ClassFileImporter().importPackagesOf(Offences.class, Higher.class, StoreReader.class, WholeHeap.class);
+    private static final JavaClasses OFFENCES = new ClassFileImporter()
+            .importPackagesOf(Offences.class, Higher.class, StoreReader.class, WholeHeap.class, OwnCall.class);
 
     static Stream<String> rules() {
         return RULES.keySet().stream();
@@ -89,7 +90,9 @@ class ArchitectureTest {
                 "threads",
                 "randomness",
                 "terminal",
-                "heap"
+                "heap",
+                "calls between nodes",
+                "timers"
             })
     void aClassThatBreaksTheRuleIsFound(String name) {
         assertThat(rule(name).evaluate(OFFENCES).hasViolation()).as(name).isTrue();

@@ -96,6 +96,18 @@ final class Rules {
     /** The ports for clients and the port for nodes have the same kind of event loop. */
     private static final String EVENT_LOOP = "dev\\.varve\\.replication\\.transport\\.RestingIoHandler";
 
+    /** The classes that call the transport by callbacks. Most are on the path of each request. */
+    private static final List<String> CALLBACKS = List.of(
+            "replication.group.Forwarding", // writes
+            "sharding.LeaderCalls", // locks and two-phase commit
+            "sharding.ShardLeaders", // the leaders for both
+            "replication.members.PeerStatusTable", // statuses
+            "replication.members.ShardStatuses",
+            "replication.members.ClusterDiscovery", // joining
+            "replication.members.JoinAdmission",
+            "replication.members.JoinRequester",
+            "replication.transfer.OfferedState"); // checkpoints
+
     private Rules() {}
 
     static Map<String, ArchRule> all() {
@@ -117,6 +129,8 @@ final class Rules {
         rules.put("terminal", terminal());
         rules.put("unsafe", unsafe());
         rules.put("heap", heap());
+        rules.put("calls between nodes", callsBetweenNodes());
+        rules.put("timers", timers());
         return rules;
     }
 
@@ -272,6 +286,29 @@ final class Rules {
                 .should()
                 .accessTargetWhere(calls("java.lang.Runtime", "maxMemory"))
                 .because("a replica takes its memory from the budget in its Environment, not from the whole heap");
+    }
+
+    private static ArchRule callsBetweenNodes() {
+        String transport = "dev.varve.replication.transport.RaftTransport";
+        return noClasses()
+                .that()
+                .resideOutsideOfPackage(packagesOf("replication.rpc"))
+                .and()
+                .doNotHaveFullyQualifiedName(transport)
+                .and()
+                .haveNameNotMatching("dev.varve.(" + String.join("|", CALLBACKS) + ")(\\$.*)?")
+                .should()
+                .accessTargetWhere(calls(transport, "call|callUrgently"))
+                .because("dev.varve.replication.rpc.Peers alone handles deadlines, old nodes and the shares of users");
+    }
+
+    private static ArchRule timers() {
+        return noClasses()
+                .that()
+                .resideInAnyPackage(packagesOf("replication"), packagesOf("sharding"), packagesOf("service"))
+                .should()
+                .accessTargetWhere(calls(".*", "delayedExecutor|orTimeout|completeOnTimeout"))
+                .because("these timers bypass the Ticker; a task waits with a Deadline");
     }
 
     private static ArchRule banned(DescribedPredicate<JavaAccess<?>> access, String reason, String... allowedPackages) {
