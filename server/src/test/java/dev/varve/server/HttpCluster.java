@@ -4,8 +4,12 @@ import static dev.varve.server.RawClient.head;
 
 import dev.varve.server.RawClient.Answer;
 import dev.varve.storage.io.Environment;
+import dev.varve.testkit.network.Conditions;
+import dev.varve.testkit.network.FaultProxy;
+import dev.varve.testkit.network.Framing;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -13,6 +17,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -34,6 +39,10 @@ final class HttpCluster implements AutoCloseable {
     private final Map<String, ClusterSettings.Address> raft = new LinkedHashMap<>();
     private final Map<String, InetSocketAddress> http = new ConcurrentHashMap<>();
     private final Map<String, VarveServer> running = new LinkedHashMap<>();
+
+    /** By the node that connects, and its peer. */
+    private final Map<List<String>, FaultProxy> proxies = new ConcurrentHashMap<>();
+
     private Function<String, Environment> environments = node -> Environment.system();
 
     /** @param options adds to the options of each server */
@@ -70,6 +79,40 @@ final class HttpCluster implements AutoCloseable {
         environments = byNode;
     }
 
+    /** Lets the nodes that start from now on reach each other through proxies. */
+    void connectThroughProxies() throws IOException {
+        for (String from : nodes) {
+            for (String to : nodes) {
+                if (!from.equals(to)) {
+                    InetSocketAddress port = new InetSocketAddress(
+                            InetAddress.getLoopbackAddress(),
+                            Objects.requireNonNull(raft.get(to)).port());
+                    proxies.put(List.of(from, to), new FaultProxy(port, Framing.NONE, new SplittableRandom(1)));
+                }
+            }
+        }
+    }
+
+    /** Sets the conditions of all proxies from and to a node. */
+    void setConditions(String node, Conditions conditions) {
+        proxies.forEach((ends, proxy) -> {
+            if (ends.contains(node)) {
+                proxy.set(conditions);
+            }
+        });
+    }
+
+    private Map<String, ClusterSettings.Address> peersOf(String node) {
+        Map<String, ClusterSettings.Address> peers = new LinkedHashMap<>(raft);
+        peers.replaceAll((peer, address) -> {
+            FaultProxy proxy = proxies.get(List.of(node, peer));
+            return proxy == null
+                    ? address
+                    : new ClusterSettings.Address("127.0.0.1", proxy.address().getPort());
+        });
+        return peers;
+    }
+
     InetSocketAddress http(String node) {
         return Objects.requireNonNull(http.get(node));
     }
@@ -91,7 +134,7 @@ final class HttpCluster implements AutoCloseable {
                                 .cluster(new ClusterSettings(
                                         "127.0.0.1",
                                         Objects.requireNonNull(raft.get(node)).port(),
-                                        raft,
+                                        peersOf(node),
                                         true,
                                         null,
                                         ClusterSettings.Credentials.NONE,
@@ -181,5 +224,12 @@ final class HttpCluster implements AutoCloseable {
                 .map(node -> CompletableFuture.runAsync(() -> stop(node), Thread::startVirtualThread))
                 .toList();
         stopping.forEach(CompletableFuture::join);
+        for (FaultProxy proxy : proxies.values()) {
+            try {
+                proxy.close();
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
     }
 }

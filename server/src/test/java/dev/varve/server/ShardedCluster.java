@@ -12,6 +12,7 @@ import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Environment;
+import dev.varve.testkit.network.Conditions;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -81,6 +82,20 @@ public final class ShardedCluster implements AutoCloseable {
     /** Gives each node that starts from now on its own files and clocks. */
     public void setEnvironments(Function<String, Environment> byNode) {
         servers.setEnvironments(byNode);
+    }
+
+    /** Allows {@link #freeze}. Called before the nodes start. */
+    public void connectThroughProxies() throws IOException {
+        servers.connectThroughProxies();
+    }
+
+    /** Lets no data pass between a node and the others. Their connections stay open. */
+    public void freeze(String node) {
+        servers.setConditions(node, Conditions.CUT);
+    }
+
+    public void thaw() {
+        nodes.forEach(node -> servers.setConditions(node, Conditions.GOOD));
     }
 
     /** Starts all nodes, and returns when they serve requests. */

@@ -50,7 +50,7 @@ final class FetchedKeys implements StoredKeys {
         /** A script does not say which values it needs, so it gets the short ones. */
         Names(List<Operation> operations) {
             for (Operation operation : operations) {
-                int lengthMax = operation.returnsValue() ? RoutedRead.FREE_BYTES : -1;
+                int lengthMax = operation.returnsValue() ? ReadCodec.FREE_BYTES : -1;
                 operation.keys().forEach(key -> add(key, lengthMax));
                 operation.keysWithValue().forEach(key -> add(key, Integer.MAX_VALUE));
             }

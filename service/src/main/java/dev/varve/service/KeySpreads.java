@@ -2,10 +2,10 @@ package dev.varve.service;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Consistency;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.User;
 import dev.varve.redis.KeyStretches;
-import dev.varve.replication.messages.BodyReader;
-import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.rpc.Deadline;
 import dev.varve.service.counts.KeySpread;
 import dev.varve.storage.KeyRange;
 import java.util.LinkedHashMap;
@@ -85,7 +85,19 @@ final class KeySpreads implements KeyStretches {
         if (ranges.isEmpty()) {
             return CompletableFuture.completedFuture(KeySpread.UNKNOWN);
         }
-        long now = reads.served.nanos();
+        Update update = update(ranges);
+        Deadline patience = reads.at(update.begunNanos + Math.min(waitNanosMax, PATIENCE_NANOS));
+        if (update.result.isDone() || patience.hasPassed()) {
+            return CompletableFuture.completedFuture(update.latest);
+        }
+        return reads.tasks
+                .start(Tenant.user(user.name()), () -> patience.await(update.result))
+                .handle((_, _) -> update.latest);
+    }
+
+    /** Returns the last count of some ranges. Starts a new one if that is outdated. */
+    private Update update(List<KeyRange> ranges) {
+        long now = reads.nanos();
         Update update;
         boolean isNew;
         synchronized (this) {
@@ -100,76 +112,25 @@ final class KeySpreads implements KeyStretches {
             }
         }
         if (isNew) {
-            count(ranges, update);
+            start(ranges, update);
         }
-        long waitNanos = update.begunNanos + Math.min(waitNanosMax, PATIENCE_NANOS) - now;
-        return update.result.isDone() || waitNanos <= 0
-                ? CompletableFuture.completedFuture(update.latest)
-                : update.result.copy().completeOnTimeout(update.latest, waitNanos, TimeUnit.NANOSECONDS);
+        return update;
     }
 
-    private void count(List<KeyRange> ranges, Update update) {
+    private void start(List<KeyRange> ranges, Update update) {
         ReadTerms terms = new ReadTerms(Consistency.STALE, null, null, update.begunNanos + COUNT_NANOS_MAX);
-        var _ = CompletableFuture.completedFuture(ranges)
-                .thenCompose(all -> ofShards(all, terms)) // It throws while the node has no store.
+        var _ = reads.tasks
+                .start(() -> count(ranges, terms))
                 .thenAccept(spread -> update.latest = spread)
-                .whenComplete((_, _) -> update.end(reads.served.nanos()));
+                .whenComplete((_, _) -> update.end(reads.nanos()));
     }
 
-    private CompletableFuture<KeySpread> ofShards(List<KeyRange> ranges, ReadTerms terms) {
-        Caller node = reads.others().access.node();
-        List<List<KeyRange>> shards = reads.shards.isSharded() ? reads.cut(ranges) : List.of(ranges);
-        return ShardPart.all(shards.stream()
-                        .map(own -> new Part(reads, node, terms, own).run())
-                        .toList())
-                .thenApply(KeySpreads::joined)
-                .exceptionallyCompose(failure -> ShardPart.isOutdated(failure)
-                        ? ofShards(ranges, terms)
-                        : CompletableFuture.failedFuture(failure));
-    }
-
-    private static KeySpread joined(List<KeySpread> spreads) {
+    private KeySpread count(List<KeyRange> ranges, ReadTerms terms) {
         KeySpread.Builder all = new KeySpread.Builder();
-        for (KeySpread spread : spreads) {
+        Caller node = reads.others().access.node();
+        for (KeySpread spread : reads.replicas.askEach(node, terms, ranges, ShardQuestion::spread)) {
             spread.stretches().forEach(stretch -> all.add(stretch.start(), stretch.keys()));
         }
         return all.build();
-    }
-
-    static ShardPart<KeySpread> received(ShardReads reads, Caller caller, ReadTerms terms, BodyReader in) {
-        return new Part(reads, caller, terms, ShardPart.ranges(in));
-    }
-
-    private static final class Part extends ShardPart<KeySpread> {
-
-        Part(ShardReads reads, Caller caller, ReadTerms terms, List<KeyRange> ranges) {
-            super(reads, caller, terms, ranges);
-        }
-
-        @Override
-        void begin(Reading reading) {
-            reading.requireOwn(hull());
-            reading.when(reads.counter.spread(reading, ranges), spread -> {
-                reading.requireOwn(hull());
-                complete(spread);
-            });
-        }
-
-        @Override
-        boolean ask(BodyWriter out) {
-            ask(out, ReadCodec.SPREAD);
-            return true;
-        }
-
-        @Override
-        void write(KeySpread spread, BodyWriter out) {
-            ReadCodec.list(
-                    out, spread.stretches(), each -> out.longBytes(each.start()).i64(each.keys()));
-        }
-
-        @Override
-        KeySpread read(BodyReader in, int shard, String node) {
-            return new KeySpread(ReadCodec.list(in, () -> new KeySpread.Stretch(in.longBytes(), in.i64())));
-        }
     }
 }

@@ -181,29 +181,30 @@ public final class KeyValueService {
 
     /** Applies operations that {@linkplain Operation#onlyReads only read}, as of one moment. */
     public void read(Caller caller, List<Operation> operations, ReadTerms terms, ResultsReader reader) {
-        new RoutedOperations(reads, caller, terms, operations, reader).start();
+        KeyReads.start(reads, caller, terms, new KeyQuestion.Operations(operations, false, reader));
     }
 
     /** Reads the value of a key. The caller needs the right to read it. */
     public void get(Caller caller, byte[] key, ReadTerms terms, ValueReader reader) {
-        new RoutedValue(reads, caller, terms, key, false, reader).start();
+        KeyReads.start(reads, caller, terms, new KeyQuestion.Value(key, false, terms.known(), reader));
     }
 
     /** Reads the length of a value from the index. */
     public void length(Caller caller, byte[] key, ReadTerms terms, ValueReader reader) {
-        new RoutedValue(reads, caller, terms, key, true, reader).start();
+        KeyReads.start(reads, caller, terms, new KeyQuestion.Value(key, true, terms.known(), reader));
     }
 
     /** Reads a range. The caller needs the right to read every key that can be in it. */
     public void range(Caller caller, RangeQuery query, ReadTerms terms, RangeReader reader) {
         readRanges(caller, terms, reader, reading -> {
             if (hasShards(reading)) {
-                reading.when(
-                        ShardedRange.open(reads, caller, terms, query),
-                        opened -> reader.range(
-                                new RangeEntries(reading, reads, query, opened),
-                                opened.revision(),
-                                opened.snapshots().lag()));
+                reads.onTask(caller, reader, () -> {
+                    ShardedRange.Opened opened = new ShardedRange(reads, query).open(caller, terms);
+                    return () -> reader.range(
+                            new RangeEntries(reading, reads, query, opened),
+                            opened.revision(),
+                            opened.snapshots().lag());
+                });
             } else {
                 caller.current().require(Permission.READ, query); // Rights that were revoked before are gone now.
                 reader.range(new RangeEntries(reading, reads, query, null), reading.store.revision(), reading.lag);
@@ -213,7 +214,7 @@ public final class KeyValueService {
 
     /** Reads one page of the members of a collection. The caller needs the right to read the key. */
     public void items(Caller caller, ItemsQuery query, ReadTerms terms, ItemsReader reader) {
-        new RoutedItems(reads, caller, terms, query, reader).start();
+        KeyReads.start(reads, caller, terms, new KeyQuestion.Items(query, reader));
     }
 
     /**

@@ -78,37 +78,35 @@ final class KeysRead implements ReadPool.Step {
 
     /** Reads the first shard that has keys for the reader. */
     void beginInShard() {
-        reading.requireTime();
-        Caller checked = reading.caller.current();
-        List<List<KeyRange>> shards = reads.cut(readable(checked));
-        if (shards.isEmpty()) {
-            reading.pool.run(checked.tenant(), reader, reader::end);
-            return;
-        }
-        List<KeyRange> ranges = shards.getFirst();
-        ReadTerms terms = reads.inShards(reading.terms, reads.cut(within).size() > 1);
-        ShardSnapshots opened = ShardSnapshots.until(reads, terms.deadlineNanos());
-        var isOpen = new SnapshotPart(reads, checked, terms, ranges, true, SnapshotPart.UNLOCKED, 0)
-                .run()
-                .thenApply(opened::add)
-                .handle((_, failure) -> {
-                    if (failure != null && !ShardPart.isOutdated(failure)) {
-                        opened.close();
-                        throw ServiceException.ofFuture(failure);
-                    }
-                    return failure == null;
-                });
-        reading.when(isOpen, open -> {
-            if (open && checked.isCurrent()) {
-                shard = opened;
-                nextStart = shards.size() == 1 ? null : ranges.getLast().end();
-                keys = new ReadableKeys(ranges, range -> opened.keys(range, Order.ASCENDING, false));
-                opened.pool().run(checked.tenant(), reader, this);
-            } else {
-                opened.close();
-                beginInShard();
+        reads.onTask(reading.caller, reader, this::openShard);
+    }
+
+    /** Runs on a task, and returns the next step. */
+    private Runnable openShard() {
+        Retries retries = new Retries(reads, reading.terms);
+        while (true) {
+            retries.requireTime();
+            Caller checked = reading.caller.current();
+            List<List<KeyRange>> shards = reads.cut(readable(checked));
+            if (shards.isEmpty()) {
+                return () -> reading.pool.run(checked.tenant(), reader, reader::end);
             }
-        });
+            List<KeyRange> ranges = shards.getFirst();
+            ReadTerms terms = reads.inShards(reading.terms, reads.cut(within).size() > 1);
+            var question = ShardQuestion.snapshot(reads, checked.tenant(), ranges, true, ShardQuestion.UNLOCKED, 0);
+            try (ShardSnapshots snapshots = new ShardSnapshots(reads)) {
+                snapshots.add(reads.replicas.ask(checked, terms, question));
+                if (checked.isCurrent()) {
+                    ShardSnapshots opened = snapshots.handOver(terms.deadlineNanos());
+                    shard = opened;
+                    nextStart = shards.size() == 1 ? null : ranges.getLast().end();
+                    keys = new ReadableKeys(ranges, range -> opened.keys(range, Order.ASCENDING, false));
+                    return () -> opened.pool().run(checked.tenant(), reader, this);
+                }
+            } catch (ServiceException e) {
+                retries.pauseOrThrow(e);
+            }
+        }
     }
 
     @Override
@@ -133,7 +131,7 @@ final class KeysRead implements ReadPool.Step {
                 return reader.end();
             }
             rest = KeyRange.atLeast(nextStart);
-            return this::goOnInShard;
+            return this::beginInShard;
         } catch (StoreException | ServiceException e) {
             ServiceException failure = ServiceException.ofRead(e);
             Descriptor moved = failure.moved();
@@ -142,7 +140,7 @@ final class KeysRead implements ReadPool.Step {
             } else if (shard == null || !failure.concernsReplica()) {
                 throw failure;
             }
-            return this::goOnInShard;
+            return this::beginInShard;
         } finally {
             if (!goesOn) {
                 open.close();
@@ -151,9 +149,5 @@ final class KeysRead implements ReadPool.Step {
                 }
             }
         }
-    }
-
-    private void goOnInShard() {
-        Reading.guarded(reader, this::beginInShard);
     }
 }

@@ -39,7 +39,7 @@ final class OperationsRead {
     private boolean needsShards;
 
     /** Null as long as one replica can answer. */
-    private @Nullable SpanningSteps spanning;
+    private @Nullable SpanningRead spanning;
 
     /** Whether an attempt has stopped for memory. */
     private boolean lackedMemory;
@@ -74,7 +74,7 @@ final class OperationsRead {
 
     /** Reads the keys in their shards. {@code met} is the key at which an attempt has stopped, or null. */
     void beginAcrossShards(boolean needsLocks, byte @Nullable [] met) {
-        spanning = new SpanningSteps(reading, operations, requireRights(), needsLocks, met);
+        spanning = new SpanningRead(reading, operations, requireRights(), needsLocks, met);
         inPool(() -> reserve(0));
     }
 

@@ -287,7 +287,9 @@ public final class RangeEntries implements AutoCloseable {
     private ShardedRange.Opened openShards() {
         reads.shards.learn(reading.descriptor());
         try {
-            return ShardedRange.open(reads, reading.caller, reading.terms, query)
+            ShardedRange range = new ShardedRange(reads, query);
+            return reads.tasks
+                    .start(reading.caller.tenant(), () -> range.open(reading.caller, reading.terms))
                     .join();
         } catch (CompletionException e) {
             throw ServiceException.ofFuture(e);

@@ -11,6 +11,9 @@ import dev.varve.commands.shards.WrongShard;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Rpc;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Stored;
 import java.util.ArrayList;
@@ -21,10 +24,34 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** The common fields of the messages for reads between nodes: {@code docs/formats/shard-reads.md}. */
+/** The messages for reads between nodes, and their common fields: {@code docs/formats/shard-reads.md}. */
 final class ReadCodec {
 
-    // ---- The kinds of reads ----
+    /** Values up to this size need no reserved memory, on either node. */
+    static final int FREE_BYTES = 32 << 10;
+
+    private static final Codec<byte[]> ANSWER = new Codec<>(
+            body -> body,
+            body -> {
+                var _ = answer(body);
+                return body;
+            },
+            failure -> failed(ServiceException.ofRead(failure)));
+
+    /** A {@link Question}. It is encoded for each replica again, since it carries the time that is left. */
+    static final Rpc<Supplier<byte[]>, byte[]> READ = Rpc.of(
+                    MessageIds.SHARD_READ, Codec.<Supplier<byte[]>>of(Supplier::get, body -> () -> body), ANSWER)
+            .repeatable()
+            .retryingIf(failure -> failure instanceof ServiceException known && known.concernsReplica());
+
+    /** A page of a {@link RemoteSnapshot}. */
+    static final Rpc<byte[], byte[]> PAGE =
+            Rpc.of(MessageIds.SHARD_PAGE, Codec.BYTES, ANSWER).repeatable();
+
+    /** Renews or ends the lease of a snapshot. Any replica answers that at once, also if it knows no such lease. */
+    static final Rpc<byte[], byte[]> LEASE = Rpc.of(MessageIds.SHARD_LEASE, Codec.BYTES, ANSWER);
+
+    // ---- The kinds of questions ----
 
     static final int VALUE = 1;
     static final int OPERATIONS = 2;
@@ -33,8 +60,8 @@ final class ReadCodec {
     static final int RAISE = 5;
     static final int COUNT = 6;
     static final int SPACE = 7;
-    static final int SHOW = 8;
-    static final int CHECK = 9;
+    static final int ROUND_ONE = 8;
+    static final int ROUND_TWO = 9;
     static final int SPREAD = 10;
 
     // ---- The kinds of answers ----
@@ -50,7 +77,7 @@ final class ReadCodec {
     private static final int HEAD_BYTES = 128;
 
     /** @param grantedBytes the size of the values for which the sender has memory */
-    record Question(Sender sender, ReadTerms terms, int grantedBytes) {}
+    record Head(Sender sender, ReadTerms terms, int grantedBytes) {}
 
     /**
      * The answer to a read that has succeeded.
@@ -77,7 +104,7 @@ final class ReadCodec {
     // ---- Questions ----
 
     /** Writes the beginning of a question. The kind of the read follows. */
-    static BodyWriter question(Sender sender, ReadTerms terms, long nowNanos, int grantedBytes) {
+    static BodyWriter head(Sender sender, ReadTerms terms, long nowNanos, int grantedBytes) {
         return new BodyWriter(HEAD_BYTES)
                 .text(sender.user())
                 .i64(sender.usersRevision())
@@ -88,7 +115,7 @@ final class ReadCodec {
                 .i32(grantedBytes);
     }
 
-    static Question question(BodyReader in, long nowNanos) {
+    static Head head(BodyReader in, long nowNanos) {
         String user = in.text();
         long usersRevision = in.i64();
         long secretId = in.i64();
@@ -97,7 +124,7 @@ final class ReadCodec {
                 user, usersRevision, secretId, connection == 0 ? Tenant.user(user) : Tenant.connection(connection));
         Consistency consistency = CONSISTENCIES.get(in.u8());
         long deadlineNanos = nowNanos + TimeUnit.MILLISECONDS.toNanos(in.i64());
-        return new Question(sender, new ReadTerms(consistency, null, null, deadlineNanos), in.i32());
+        return new Head(sender, new ReadTerms(consistency, null, null, deadlineNanos), in.i32());
     }
 
     // ---- Answers ----
@@ -164,29 +191,21 @@ final class ReadCodec {
         return in.u8() != 0;
     }
 
-    static BodyWriter optional(BodyWriter out, byte @Nullable [] bytes) {
-        return bytes == null ? out.u8(0) : out.u8(1).longBytes(bytes);
-    }
-
-    static byte @Nullable [] optional(BodyReader in) {
-        return flag(in) ? in.longBytes() : null;
-    }
-
     static BodyWriter range(BodyWriter out, KeyRange range) {
-        return optional(optional(out, range.start()), range.end());
+        return out.optionalBytes(range.start()).optionalBytes(range.end());
     }
 
     static KeyRange range(BodyReader in) {
-        return new KeyRange(optional(in), optional(in));
+        return new KeyRange(in.optionalBytes(), in.optionalBytes());
     }
 
     static BodyWriter stored(BodyWriter out, Stored stored) {
         flag(out.i64(stored.revision()).i64(stored.deadlineMicros()), stored.isHead());
-        return optional(out.i32(stored.length()), stored.value());
+        return out.i32(stored.length()).optionalBytes(stored.value());
     }
 
     static Stored stored(BodyReader in) {
-        return new Stored(in.i64(), in.i64(), flag(in), in.i32(), optional(in));
+        return new Stored(in.i64(), in.i64(), flag(in), in.i32(), in.optionalBytes());
     }
 
     static BodyWriter mark(BodyWriter out, Mark mark) {
@@ -211,7 +230,7 @@ final class ReadCodec {
         return out;
     }
 
-    static <T> List<T> list(BodyReader in, Supplier<T> element) {
+    static <T extends @Nullable Object> List<T> list(BodyReader in, Supplier<T> element) {
         List<T> elements = new ArrayList<>();
         for (int left = in.i32(); left > 0; left--) {
             elements.add(element.get());

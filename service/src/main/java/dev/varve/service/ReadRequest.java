@@ -1,6 +1,7 @@
 package dev.varve.service;
 
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 
 /**
  * The front end's side of a read: it lets the read wait, lends it memory for large values, and receives its result. A
@@ -28,6 +29,9 @@ public interface ReadRequest {
      *     step if the front end has given up the request meanwhile
      */
     Executor suspend();
+
+    /** Names the task for which the suspended read waits. A front end cancels it when the connection closes. */
+    default void cancelIfClientLeaves(Future<?> task) {}
 
     /**
      * How many bytes to reserve before values of this length are read; 0 for small ones. From any thread.

@@ -30,9 +30,13 @@ public record ReadTerms(
     /** Ends a long read whose deadline has passed. */
     void requireTime(long nowNanos) {
         if (nowNanos - deadlineNanos > 0) {
-            throw new ServiceException(
-                    ServiceException.Kind.OVERLOADED,
-                    "the read did not end before its deadline (--request-timeout); ask for less at a time");
+            throw late();
         }
+    }
+
+    static ServiceException late() {
+        return new ServiceException(
+                ServiceException.Kind.OVERLOADED,
+                "the read did not end before its deadline (--request-timeout); ask for less at a time");
     }
 }

@@ -22,9 +22,9 @@ import dev.varve.storage.StoreException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -33,8 +33,8 @@ import org.jspecify.annotations.Nullable;
  * another store replaces this one meanwhile, the read fails, since this one is closed then. One thread at a time.
  *
  * <p>In a cluster a split may take the keys away at any time. So a read {@linkplain #mark marks} the state, reads, and
- * only <em>then</em> checks the descriptor, the prepared keys and the users. It stands for its request, so that a
- * {@link RoutedRead} can begin again after such a failure.
+ * only <em>then</em> checks the descriptor, the prepared keys and the users. It stands for its request, so that
+ * {@link KeyReads} can ask another replica after such a failure.
  */
 final class Reading implements ReadRequest {
 
@@ -55,8 +55,11 @@ final class Reading implements ReadRequest {
     final QuotaMeters quotas;
     private final ReadRequest request;
 
-    /** Null if the read is never repeated. Then its caller checks the descriptor. */
-    private final @Nullable RoutedRead routed;
+    /** Null if the caller of the read checks the descriptor. */
+    private final @Nullable ShardReads reads;
+
+    /** Goes to another replica if this one fails. Null if the request takes all failures. */
+    private final @Nullable KeyQuestion question;
 
     /** Null on a single server. */
     private final @Nullable ShardView view;
@@ -87,11 +90,18 @@ final class Reading implements ReadRequest {
 
     /** Creates a read of a replica whose views check neither the descriptor nor the prepared keys. */
     Reading(Caller caller, Replica replica, ReadPool pool, ReadTerms terms, ReadRequest request) {
-        this(caller, replica, pool, terms, request, null);
+        this(caller, replica, pool, terms, request, null, null);
     }
 
-    Reading(RoutedRead routed, Replica replica) {
-        this(routed.caller, replica, routed.reads.pool, routed.terms, routed.request, routed);
+    /** Creates a read that checks the descriptor and the prepared keys. */
+    Reading(
+            ShardReads reads,
+            Caller caller,
+            ReadTerms terms,
+            Replica replica,
+            ReadRequest request,
+            @Nullable KeyQuestion question) {
+        this(caller, replica, reads.pool, terms, request, reads, question);
     }
 
     private Reading(
@@ -100,7 +110,8 @@ final class Reading implements ReadRequest {
             ReadPool pool,
             ReadTerms terms,
             ReadRequest request,
-            @Nullable RoutedRead routed) {
+            @Nullable ShardReads reads,
+            @Nullable KeyQuestion question) {
         ShardReplica group = replica instanceof ShardReplica member ? member : null;
         this.caller = caller;
         this.replica = replica;
@@ -108,10 +119,16 @@ final class Reading implements ReadRequest {
         this.pool = pool;
         this.terms = terms;
         this.request = request;
-        this.routed = routed;
-        this.quotas = routed == null ? QuotaMeters.NONE : routed.reads.quotas;
+        this.reads = reads;
+        this.question = question;
+        this.quotas = reads == null ? QuotaMeters.NONE : reads.quotas;
         this.view = group == null ? null : group.shardView();
         this.shard = group == null || group.shard() == Descriptor.ROOT ? null : group;
+    }
+
+    /** Answers a question once the state of the store is new enough. */
+    void begin(KeyQuestion asked) {
+        guarded(this, () -> whenCurrent(() -> asked.begin(this)));
     }
 
     /** Notes the read of a key, so that a quota evicts it later. */
@@ -164,7 +181,7 @@ final class Reading implements ReadRequest {
 
     /** Returns until when the read waits for this replica. */
     private long patience() {
-        return shard == null || routed == null ? terms.deadlineNanos() : patience(terms, nanos());
+        return shard == null || reads == null ? terms.deadlineNanos() : patience(terms, nanos());
     }
 
     static long patience(ReadTerms terms, long nowNanos) {
@@ -260,9 +277,9 @@ final class Reading implements ReadRequest {
 
     // ---- Shards ----
 
-    /** Returns the node's reads. Only a routed read knows them. */
+    /** Returns the node's reads. Only a read that checks the descriptor knows them. */
     ShardReads reads() {
-        return requireNonNull(routed).reads;
+        return requireNonNull(reads);
     }
 
     /** Returns the descriptor as of now, or that of all keys on a single server. */
@@ -282,7 +299,7 @@ final class Reading implements ReadRequest {
 
     /** Returns whether a split or a prepared row can concern what this read shows. */
     boolean checksKeys() {
-        return view != null && routed != null;
+        return view != null && reads != null;
     }
 
     boolean isInShard() {
@@ -314,7 +331,7 @@ final class Reading implements ReadRequest {
         return Math.max(keyRevision, passedPrepared ? settled : marked);
     }
 
-    /** Ends the read if the shard does not have a key. The {@link RoutedRead} then finds the shard that has it. */
+    /** Ends the read if the shard does not have a key. It then goes to the shard that has it. */
     void requireOwn(byte[] key) {
         if (!descriptor().has(key)) {
             throw WrongShard.failure(descriptor());
@@ -422,18 +439,14 @@ final class Reading implements ReadRequest {
         await(
                 done -> {
                     AtomicBoolean ended = new AtomicBoolean();
-                    AtomicInteger left = new AtomicInteger(awaited.size());
-                    Runnable finished = () -> {
-                        if (left.decrementAndGet() == 0 && !ended.getAndSet(true)) {
+                    Runnable cancel = requireNonNull(view).prepared().await(awaited, () -> {
+                        if (!ended.getAndSet(true)) {
                             done.accept(null);
                         }
-                    };
-                    List<Runnable> cancels = awaited.stream()
-                            .map(range -> requireNonNull(view).prepared().await(range, finished))
-                            .toList();
+                    });
                     Runnable late = () -> {
                         if (!ended.getAndSet(true)) {
-                            cancels.forEach(Runnable::run);
+                            cancel.run();
                             done.accept(stalled());
                         }
                     };
@@ -482,7 +495,7 @@ final class Reading implements ReadRequest {
     }
 
     /** Returns whether another replica of the shard, or this one a little later, may answer after a failure. */
-    boolean mayTryElsewhere(ServiceException failure) {
+    private boolean mayTryElsewhere(ServiceException failure) {
         return shard != null
                 && (failure.kind() == ServiceException.Kind.NO_LEADER
                         || (failure.concernsReplica() && !shard.isServing()));
@@ -501,6 +514,11 @@ final class Reading implements ReadRequest {
     }
 
     @Override
+    public void cancelIfClientLeaves(Future<?> task) {
+        request.cancelIfClientLeaves(task);
+    }
+
+    @Override
     public long memoryFor(int valueBytes) {
         return request.memoryFor(valueBytes);
     }
@@ -512,10 +530,15 @@ final class Reading implements ReadRequest {
 
     @Override
     public void failed(ServiceException failure) {
-        if (routed == null) {
-            request.failed(failure);
+        Descriptor moved = failure.moved();
+        if (reads != null && moved != null) {
+            reads.shards.learn(moved);
+        }
+        KeyQuestion again = question;
+        if (again != null && (moved != null || mayTryElsewhere(failure)) && nanos() - terms.deadlineNanos() < 0) {
+            guarded(request, () -> KeyReads.send(reads(), caller, terms, again));
         } else {
-            routed.failed(this, failure);
+            request.failed(failure);
         }
     }
 

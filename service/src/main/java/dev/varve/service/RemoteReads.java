@@ -4,10 +4,9 @@ import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
-import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
-import dev.varve.replication.transport.CallHandler;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -39,67 +38,70 @@ final class RemoteReads implements ShardHost.Listener {
         this.lent = new Leases<>(reads, this::end);
     }
 
-    @Override
-    public void started(ShardReplica replica) {
-        if (replica.shard() != 0) {
-            replica.transport().handle(MessageIds.SHARD_READ, (_, body, reply) -> read(replica, body, reply));
-            replica.transport().handle(MessageIds.SHARD_PAGE, (_, body, reply) -> page(replica, body, reply));
-            replica.transport().handle(MessageIds.SHARD_LEASE, (_, body, reply) -> lease(body, reply));
-        }
+    void serve(ShardHost host) {
+        host.serveShards(ReadCodec.READ, (replica, body) -> read(replica, new BodyReader(body.get())));
+        host.serveShards(ReadCodec.PAGE, (replica, body) -> page(replica, new BodyReader(body)));
+        host.serveShards(ReadCodec.LEASE, (_, body) -> lease(new BodyReader(body)));
+        host.listen(this);
     }
+
+    @Override
+    public void started(ShardReplica replica) {}
 
     @Override
     public void ended(ShardReplica replica) {
         reads.counter.forget(replica.store());
     }
 
-    private void read(ShardReplica replica, byte[] body, CallHandler.Reply reply) {
-        BodyReader in = new BodyReader(body);
-        ReadCodec.Question question = ReadCodec.question(in, reads.nanos());
-        SentRead.Call call =
-                new SentRead.Call(reads, replica, question.sender().tenant(), question.grantedBytes(), reply);
-        SentRead start = new SentRead(call);
-        Runnable begin = () -> begin(call, access.sent(question.sender()), question.terms(), in);
-        long users = question.sender().usersRevision();
-        start.take(() -> {
-            if (!reads.serves(replica, question.terms().consistency())) {
+    private CompletableFuture<byte[]> read(ShardReplica replica, BodyReader in) {
+        ReadCodec.Head head = ReadCodec.head(in, reads.nanos());
+        ReplicaRequest request =
+                new ReplicaRequest(reads, replica, head.sender().tenant(), head.grantedBytes());
+        Runnable begin = () -> begin(replica, access.sent(head.sender()), head.terms(), in, request);
+        long users = head.sender().usersRevision();
+        request.take(() -> {
+            if (!reads.serves(replica, head.terms().consistency())) {
                 throw new ServiceException(
                         ServiceException.Kind.NO_LEADER,
                         "shard " + replica.shard() + " has no leader, or its replica on node '"
                                 + reads.shards.host().node() + "' is not ready");
-            } else if (reads.served.replica().store().state().visibleRevision() >= users) {
+            } else if (reads.hasUsers(users)) {
                 begin.run();
             } else {
-                long deadlineNanos = Reading.patience(question.terms(), reads.nanos());
-                Reading.await(start, done -> reads.awaitUsers(users, deadlineNanos, done), begin);
+                long deadlineNanos = Reading.patience(head.terms(), reads.nanos());
+                Reading.await(request, done -> reads.served.replica().awaitRevision(users, deadlineNanos, done), begin);
             }
         });
+        return request.answer;
     }
 
-    private void begin(SentRead.Call call, Caller caller, ReadTerms terms, BodyReader in) {
+    private void begin(ShardReplica replica, Caller caller, ReadTerms terms, BodyReader in, ReplicaRequest request) {
         int kind = in.u8();
-        RoutedRead read = switch (kind) {
-            case ReadCodec.VALUE -> RoutedValue.received(call, caller, terms, in);
-            case ReadCodec.OPERATIONS -> RoutedOperations.received(call, caller, terms, in, decoder);
-            case ReadCodec.ITEMS -> RoutedItems.received(call, caller, terms, in);
-            case ReadCodec.SNAPSHOT ->
-                SnapshotPart.received(reads, caller, terms, in).answering(call);
-            case ReadCodec.RAISE -> RaisePart.received(reads, caller, terms, in).answering(call);
-            case ReadCodec.COUNT ->
-                ShardedCount.received(reads, caller, terms, in).answering(call);
-            case ReadCodec.SPACE ->
-                ShardedSpace.received(reads, caller, terms, in).answering(call);
-            case ReadCodec.SHOW -> ShowPart.received(reads, caller, terms, in).answering(call);
-            case ReadCodec.CHECK -> CheckPart.received(reads, caller, terms, in).answering(call);
-            case ReadCodec.SPREAD ->
-                KeySpreads.received(reads, caller, terms, in).answering(call);
-            default ->
+        Question question = switch (kind) {
+            case ReadCodec.VALUE -> KeyQuestion.Value.read(in, request);
+            case ReadCodec.OPERATIONS -> KeyQuestion.Operations.read(in, decoder, request);
+            case ReadCodec.ITEMS -> KeyQuestion.Items.read(in, request);
+            default -> ShardQuestion.read(kind, in, reads, caller.tenant(), terms);
+        };
+        RevisionToken known = question instanceof KeyQuestion.Value value ? value.known() : null;
+        ReadTerms all = new ReadTerms(terms.consistency(), null, known, terms.deadlineNanos());
+        Reading reading = new Reading(reads, caller, all, replica, request, null);
+        switch (question) {
+            case KeyQuestion ofKeys -> reading.begin(ofKeys);
+            case ShardQuestion<?> ofShard -> answer(ofShard, reading, request);
+            case null ->
                 throw new ServiceException(
                         ServiceException.Kind.UNSUPPORTED_VERSION,
                         "node '" + reads.shards.host().node() + "' does not know reads of kind " + kind
                                 + "; upgrade it");
-        };
-        read.serve(call.replica());
+        }
+    }
+
+    private static <A> void answer(ShardQuestion<A> question, Reading reading, ReplicaRequest request) {
+        question.handler()
+                .accept(
+                        reading,
+                        result -> request.answer(0, out -> question.writer().accept(result, out)));
     }
 
     // ---- Snapshots for other nodes ----
@@ -120,30 +122,26 @@ final class RemoteReads implements ShardHost.Listener {
         return reads.nanos() + LEASE_NANOS;
     }
 
-    private void page(ShardReplica replica, byte[] body, CallHandler.Reply reply) {
-        BodyReader in = new BodyReader(body);
+    private CompletableFuture<byte[]> page(ShardReplica replica, BodyReader in) {
         Lent found = lent.renew(in.i64(), leaseEndNanos());
-        Tenant tenant = found == null ? Tenant.SYSTEM : found.tenant;
-        SentRead request = new SentRead(new SentRead.Call(reads, replica, tenant, Integer.MAX_VALUE, reply));
         if (found == null) {
-            request.failed(new ServiceException(
+            throw new ServiceException(
                     ServiceException.Kind.SNAPSHOT_EXPIRED,
-                    "node '" + reads.shards.host().node() + "' no longer has the snapshot of shard "
-                            + replica.shard()));
-        } else {
-            request.suspend().execute(() -> RemoteSnapshot.answer(request, found.snapshot.keys(), in));
+                    "node '" + reads.shards.host().node() + "' no longer has the snapshot of shard " + replica.shard());
         }
+        ReplicaRequest request = new ReplicaRequest(reads, replica, found.tenant, Integer.MAX_VALUE);
+        request.suspend().execute(() -> RemoteSnapshot.answer(request, found.snapshot.keys(), in));
+        return request.answer;
     }
 
-    private void lease(byte[] body, CallHandler.Reply reply) {
-        BodyReader in = new BodyReader(body);
+    private CompletableFuture<byte[]> lease(BodyReader in) {
         long lease = in.i64();
         boolean ends = ReadCodec.flag(in);
         Lent found = ends ? lent.remove(lease) : lent.renew(lease, leaseEndNanos());
         if (ends && found != null) {
             end(found);
         }
-        reply.answer(ReadCodec.done(0, 0, 0).bytes());
+        return CompletableFuture.completedFuture(ReadCodec.done(0, 0, 0).bytes());
     }
 
     private void end(Lent ended) {

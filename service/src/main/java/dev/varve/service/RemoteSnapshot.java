@@ -3,9 +3,12 @@ package dev.varve.service;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
-import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.rpc.Backoff;
+import dev.varve.replication.rpc.Deadline;
+import dev.varve.replication.rpc.Peers;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.Stored;
@@ -17,7 +20,6 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -42,7 +44,7 @@ final class RemoteSnapshot implements StoredKeys {
     private static final int FIRST_ENTRIES = 32;
 
     private static final int GROWTH = 8;
-    private static final long PAGE_NANOS_MAX = TimeUnit.SECONDS.toNanos(30);
+    private static final long PAGE_MILLIS_MAX = 30_000;
 
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
     private record Entry(byte[] key, Stored stored) {}
@@ -57,42 +59,61 @@ final class RemoteSnapshot implements StoredKeys {
     }
 
     /** @param lengthMax the page has no longer values, except for heads */
-    private record Query(boolean ofRows, KeyRange range, Order order, int lengthMax, int entriesMax) {
+    record Query(boolean ofRows, KeyRange range, Order order, int lengthMax, int entriesMax) {
 
         static Query ofOne(boolean isRow, byte[] key, int lengthMax) {
             return new Query(isRow, KeyRange.closed(key, key), Order.ASCENDING, lengthMax, 1);
         }
+
+        byte[] encode(long lease) {
+            BodyWriter out = ReadCodec.flag(new BodyWriter(ENTRY_BYTES).i64(lease), ofRows);
+            ReadCodec.flag(ReadCodec.range(out, range), order == Order.DESCENDING);
+            return out.i32(lengthMax).i32(entriesMax).bytes();
+        }
     }
 
     private final ShardReads reads;
-    private final int shard;
-    private final String node;
+    private final Peers peers;
+    private final Tenant tenant;
+    private final ShardQuestion.Origin origin;
     private final long lease;
     private volatile boolean released;
 
-    RemoteSnapshot(ShardReads reads, int shard, String node, long lease) {
+    private RemoteSnapshot(ShardReads reads, Tenant tenant, ShardQuestion.Origin origin, long lease) {
         this.reads = reads;
-        this.shard = shard;
-        this.node = node;
+        this.peers = reads.shards.host().peers();
+        this.tenant = tenant;
+        this.origin = origin;
         this.lease = lease;
     }
 
-    /** Renews the lease from now on, until {@link #release}. Never blocks. */
-    void keep() {
-        reads.later(
-                () -> {
-                    if (!released) {
-                        var _ = RemoteCall.lease(reads, shard, node, lease, false);
-                        keep();
-                    }
-                },
-                RENEW_MILLIS);
+    /** Returns a snapshot whose lease is renewed until {@link #release}. */
+    static RemoteSnapshot kept(ShardReads reads, Tenant tenant, ShardQuestion.Origin origin, long lease) {
+        RemoteSnapshot snapshot = new RemoteSnapshot(reads, tenant, origin, lease);
+        reads.later(snapshot::renew, RENEW_MILLIS);
+        return snapshot;
+    }
+
+    private void renew() {
+        if (!released) {
+            sendLease(false);
+            reads.later(this::renew, RENEW_MILLIS);
+        }
     }
 
     /** Lets the other node close the snapshot. If the message is lost, the lease expires. Never blocks. */
     void release() {
         released = true;
-        var _ = RemoteCall.lease(reads, shard, node, lease, true);
+        reads.later(() -> sendLease(true), 0); // A cancelled task could send nothing.
+    }
+
+    private void sendLease(boolean ends) {
+        byte[] body = encodeLease(lease, ends);
+        var _ = peers.send(origin.node(), origin.shard(), ReadCodec.LEASE, body, Tenant.SYSTEM, peers.in(RENEW_MILLIS));
+    }
+
+    static byte[] encodeLease(long lease, boolean ends) {
+        return ReadCodec.flag(new BodyWriter(Long.BYTES + 1).i64(lease), ends).bytes();
     }
 
     @Override
@@ -116,9 +137,9 @@ final class RemoteSnapshot implements StoredKeys {
 
     /** Asks for some keys at once. The result ends before the first key whose question has failed. */
     List<@Nullable Stored> several(List<byte[]> keys, int lengthMax) {
-        long deadlineNanos = reads.nanos() + PAGE_NANOS_MAX;
+        Deadline deadline = peers.in(PAGE_MILLIS_MAX);
         List<CompletableFuture<Page>> pages = keys.stream()
-                .map(key -> send(Query.ofOne(false, key, lengthMax), deadlineNanos))
+                .map(key -> send(Query.ofOne(false, key, lengthMax), deadline))
                 .toList();
         List<@Nullable Stored> found = new ArrayList<>();
         for (CompletableFuture<Page> page : pages) {
@@ -138,34 +159,31 @@ final class RemoteSnapshot implements StoredKeys {
 
     @Override
     public StoredCursor rows(byte[] from, byte[] to, Order order, boolean readAhead) {
-        return new Cursor(true, new KeyRange(from, to), order, RoutedRead.FREE_BYTES);
+        return new Cursor(true, new KeyRange(from, to), order, ReadCodec.FREE_BYTES);
     }
 
     // ---- Messages ----
 
-    private CompletableFuture<Page> send(Query query, long deadlineNanos) {
-        BodyWriter out = ReadCodec.flag(new BodyWriter(ENTRY_BYTES).i64(lease), query.ofRows);
-        ReadCodec.flag(ReadCodec.range(out, query.range), query.order == Order.DESCENDING);
-        byte[] question = out.i32(query.lengthMax).i32(query.entriesMax).bytes();
-        return RemoteCall.send(reads, shard, node, MessageIds.SHARD_PAGE, question, deadlineNanos)
-                .thenApply(ReadCodec.Answer::result)
+    private CompletableFuture<Page> send(Query query, Deadline deadline) {
+        return peers.send(origin.node(), origin.shard(), ReadCodec.PAGE, query.encode(lease), tenant, deadline)
+                .thenApply(body -> ReadCodec.answer(body).result())
                 .thenApply(in -> new Page(ReadCodec.list(in, () -> entry(in)), ReadCodec.flag(in)));
     }
 
-    /** Waits for a page. It asks again while the other node lacks memory. */
+    /** Waits for a page. It asks again while the other node lacks memory, or the user has its share of the calls. */
     private Page ask(Query query) {
-        long deadlineNanos = reads.nanos() + PAGE_NANOS_MAX;
-        for (int tries = 1; ; tries++) {
+        Deadline deadline = peers.in(PAGE_MILLIS_MAX);
+        Backoff backoff = new Backoff(deadline);
+        while (true) {
             try {
-                return send(query, deadlineNanos).join();
+                return send(query, deadline).join();
             } catch (CompletionException e) {
                 ServiceException failure = ServiceException.ofFuture(e);
-                if (failure.kind() != ServiceException.Kind.NOT_READY || reads.nanos() - deadlineNanos >= 0) {
+                if (failure.kind() != ServiceException.Kind.NOT_READY
+                        && failure.kind() != ServiceException.Kind.OVERLOADED) {
                     throw failure;
                 }
-                CompletableFuture<Boolean> pause = new CompletableFuture<>();
-                reads.later(() -> pause.complete(true), RoutedRead.pauseMillis(tries));
-                var _ = pause.join();
+                backoff.pauseOrThrow(failure);
             }
         }
     }
@@ -175,7 +193,7 @@ final class RemoteSnapshot implements StoredKeys {
     }
 
     /** Answers the question for a page, on the node that has the snapshot. May wait for the disk. */
-    static void answer(SentRead request, StoredKeys snapshot, BodyReader in) {
+    static void answer(ReplicaRequest request, StoredKeys snapshot, BodyReader in) {
         Query query = new Query(
                 ReadCodec.flag(in),
                 ReadCodec.range(in),

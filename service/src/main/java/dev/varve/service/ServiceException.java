@@ -146,9 +146,13 @@ public final class ServiceException extends RuntimeException {
         return kind == Kind.NO_LEADER || kind == Kind.STOPPING || kind == Kind.NOT_READY;
     }
 
-    /** Like {@link #ofRead}, for the failure of a future. */
+    /** Like {@link #ofRead}, for the failure of a future or a call. A read without an answer has changed nothing. */
     static ServiceException ofFuture(@Nullable Throwable failure) {
-        return ofRead(requireNonNull(failure instanceof CompletionException ? failure.getCause() : failure));
+        ServiceException own =
+                ofRead(requireNonNull(failure instanceof CompletionException ? failure.getCause() : failure));
+        return own.kind == Kind.OUTCOME_UNKNOWN
+                ? new ServiceException(Kind.NO_LEADER, String.valueOf(own.getMessage()))
+                : own;
     }
 
     /** The failure of a write. */

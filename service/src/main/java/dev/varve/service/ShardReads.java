@@ -13,20 +13,27 @@ import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.redis.KeyStretches;
-import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.rpc.Deadline;
+import dev.varve.replication.rpc.Empty;
+import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.Shards;
 import dev.varve.storage.KeyRange;
-import dev.varve.storage.StoreException;
+import dev.varve.storage.io.Ticker;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The shared access of one node's reads to the shards: {@code docs/architecture-shards.md}. Without shards it
- * sets no timer, and sends nothing. Thread-safe.
+ * sends nothing. Thread-safe.
  */
 public final class ShardReads {
 
@@ -44,12 +51,15 @@ public final class ShardReads {
     /** The threads for work that waits for another node. That node needs its pool for it, and may wait for ours. */
     final ReadPool waiting;
 
+    final Tasks tasks;
+    final ReplicaReads replicas = new ReplicaReads(this);
     final KeyCounter counter;
     final KeySpreads spreads = new KeySpreads(this);
 
     /** The snapshots that requests have not taken over. A front end may give up a request without notice. */
     final Leases<ShardSnapshots> unclaimed = new Leases<>(this, ShardSnapshots::close);
 
+    private final Ticker ticker;
     private final FairBudget memory;
     private volatile @Nullable RemoteReads others;
 
@@ -75,6 +85,10 @@ public final class ShardReads {
         this.waiting = pool.forWaiting(new ThreadShare(Math.max(1, threads / 4)));
         this.counter = new KeyCounter(pool, served::nanos);
         this.memory = memory;
+        this.ticker = served.replica().store().state().environment().ticker();
+        ShardHost host = served.shards();
+        this.tasks =
+                host == null ? new Tasks("reads", pool::goOn) : host.peers().tasks();
     }
 
     /** Starts to answer the reads of other nodes. Called at most once. */
@@ -83,7 +97,7 @@ public final class ShardReads {
         others = answers;
         ShardHost host = served.shards();
         if (host != null) {
-            host.listen(answers);
+            answers.serve(host);
         }
     }
 
@@ -142,18 +156,50 @@ public final class ShardReads {
                                         .contains(shards.host().node())));
     }
 
-    /** Returns another node with a replica, or null. The first try goes to the leader, which saves it a message. */
-    @Nullable
-    String otherNode(int shard, int tries) {
-        String own = shards.host().node();
-        String leader = shards.router().leader(shard);
-        if (tries == 0 && leader != null && !leader.equals(own)) {
-            return leader;
+    // ---- Tasks ----
+
+    /** Runs work on a task, and then the step that it returns on the thread of the request. A failure ends that. */
+    void onTask(Caller caller, ReadRequest request, Supplier<Runnable> work) {
+        Executor suspended = request.suspend();
+        Consumer<Throwable> fail = e -> suspended.execute(() -> request.failed(ServiceException.ofFuture(e)));
+        CompletableFuture<Empty> task = tasks.start(caller.tenant(), () -> {
+            try {
+                Runnable next = work.get();
+                suspended.execute(() -> Reading.guarded(request, next));
+            } catch (RuntimeException | Error e) { // The request has to be answered all the same.
+                fail.accept(e);
+            }
+            return Empty.EMPTY;
+        });
+        if (task.isCompletedExceptionally()) { // The user has its share of the tasks.
+            fail.accept(task.exceptionNow());
+        } else {
+            request.cancelIfClientLeaves(task);
         }
-        List<String> nodes = shards.map().nodes(shard).stream()
-                .filter(node -> !node.equals(own))
-                .toList();
-        return nodes.isEmpty() ? null : nodes.get(tries % nodes.size());
+    }
+
+    /** Lets a task wait for work on a pool. Work that has begun is awaited to its end, since it uses snapshots. */
+    <T> T await(ReadPool threads, Caller caller, ReadTerms terms, Supplier<T> work) {
+        CompletableFuture<T> result = new CompletableFuture<>();
+        AtomicBoolean isTaken = new AtomicBoolean();
+        Runnable run = () -> {
+            if (!isTaken.getAndSet(true)) {
+                var _ = result.completeAsync(work, Runnable::run);
+            }
+        };
+        if (!threads.begin(caller.tenant(), run)) {
+            throw new ServiceException(ServiceException.Kind.OVERLOADED, "too many reads wait for a thread");
+        } else if (!at(terms.deadlineNanos()).await(result) && !isTaken.getAndSet(true)) {
+            throw ReadTerms.late();
+        }
+        try {
+            return result.join();
+        } catch (CompletionException e) {
+            if (e.getCause() instanceof Error stop) {
+                throw stop;
+            }
+            throw ServiceException.ofFuture(e);
+        }
     }
 
     // ---- Terms, users and locks ----
@@ -173,14 +219,9 @@ public final class ShardReads {
         return new ReadTerms(Consistency.LINEARIZABLE, null, terms.known(), terms.deadlineNanos());
     }
 
-    /** Waits until this node has the users as of a revision of the root. The callback gets null, or why it has not. */
-    void awaitUsers(long revision, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
-        Replica root = served.replica();
-        if (root.store().state().visibleRevision() >= revision) {
-            callback.accept(null);
-        } else {
-            root.awaitRevision(revision, deadlineNanos, callback);
-        }
+    /** Returns whether this node has the users as of a revision of the root. */
+    boolean hasUsers(long revision) {
+        return served.replica().store().state().visibleRevision() >= revision;
     }
 
     synchronized ReadLocks locks() {
@@ -223,7 +264,11 @@ public final class ShardReads {
     }
 
     long nanos() {
-        return shards.calls().nanos();
+        return ticker.nanos();
+    }
+
+    Deadline at(long nanos) {
+        return new Deadline(ticker, nanos);
     }
 
     /** Runs a task after a delay. It must not block. */

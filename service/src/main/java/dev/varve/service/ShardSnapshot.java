@@ -1,5 +1,7 @@
 package dev.varve.service;
 
+import dev.varve.replication.messages.BodyReader;
+import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.node.Replica;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
@@ -40,6 +42,17 @@ record ShardSnapshot(
     /** Returns the time of the shard, by which its keys expire. */
     long timeMicros(long nowNanos) {
         return openedMicros + TimeUnit.NANOSECONDS.toMicros(nowNanos - openedNanos);
+    }
+
+    /** Writes the result for the node that has asked for the snapshot. */
+    void write(BodyWriter out, long lease, long nowNanos) {
+        ReadCodec.flag(out.i64(lease).i64(revision), metPrepared).i64(lag).i64(timeMicros(nowNanos));
+    }
+
+    /** Reads what follows the lease in such a result. */
+    static ShardSnapshot read(BodyReader in, List<KeyRange> ranges, RemoteSnapshot remote, long nowNanos) {
+        return new ShardSnapshot(
+                ranges, remote, null, remote::release, in.i64(), ReadCodec.flag(in), in.i64(), in.i64(), nowNanos);
     }
 
     void close() {

@@ -17,8 +17,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The snapshots of one read. A cursor must stay within one of their {@link #ranges}. They are closed soon after the
- * deadline of the read, unless a request has {@linkplain #claim claimed} them. Thread-safe.
+ * The snapshots of one read. A cursor must stay within one of their {@link #ranges}. Those that a task has
+ * {@linkplain #handOver handed over} are closed soon after the deadline of the read, unless the request has
+ * {@linkplain #claim claimed} them. Thread-safe.
  */
 final class ShardSnapshots implements StoredKeys, AutoCloseable {
 
@@ -34,14 +35,17 @@ final class ShardSnapshots implements StoredKeys, AutoCloseable {
     @GuardedBy("this")
     private boolean closed;
 
-    private ShardSnapshots(ShardReads reads) {
+    ShardSnapshots(ShardReads reads) {
         this.reads = reads;
     }
 
-    static ShardSnapshots until(ShardReads reads, long deadlineNanos) {
-        ShardSnapshots none = new ShardSnapshots(reads);
-        none.lease = reads.unclaimed.add(none, deadlineNanos + GRACE_NANOS);
-        return none;
+    /** Returns these snapshots as new ones for a request, and leaves none here. */
+    synchronized ShardSnapshots handOver(long deadlineNanos) {
+        ShardSnapshots handed = new ShardSnapshots(reads);
+        snapshots.values().forEach(handed::add);
+        snapshots.clear();
+        handed.lease = reads.unclaimed.add(handed, deadlineNanos + GRACE_NANOS);
+        return handed;
     }
 
     /** Takes a snapshot over, and returns it. */

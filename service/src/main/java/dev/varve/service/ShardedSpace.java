@@ -2,10 +2,7 @@ package dev.varve.service;
 
 import dev.varve.commands.Consistency;
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.protocol.ShownKey;
 import dev.varve.protocol.SpaceUsage;
-import dev.varve.replication.messages.BodyReader;
-import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.storage.KeyRange;
@@ -28,7 +25,7 @@ import java.util.stream.Stream;
 public final class ShardedSpace {
 
     /** A count that ends at its deadline has so long to send its result. */
-    private static final long ANSWER_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+    static final long ANSWER_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
     private static final SpaceUsage NOTHING = new SpaceUsage(0, 0, false, true, 0, List.of());
     private static final SpaceUsage LATE = new SpaceUsage(0, 0, false, false, 0, List.of());
@@ -65,7 +62,7 @@ public final class ShardedSpace {
             byte[] prefix, byte[] separator, int childrenMax, long deadlineNanos, BooleanSupplier abandoned) {
         Query query = new Query(prefix, separator, childrenMax, deadlineNanos, abandoned);
         if (reads.shards.isSharded()) {
-            return sum(query);
+            return start(query);
         }
         try {
             Replica root = reads.served.replica();
@@ -73,7 +70,7 @@ public final class ShardedSpace {
                 if (root instanceof ShardReplica group
                         && group.shardView().descriptor().isSharded()) { // The count may have seen the trim.
                     reads.shards.learn(group.shardView().descriptor());
-                    return sum(query);
+                    return start(query);
                 }
                 return CompletableFuture.completedFuture(usage);
             });
@@ -82,33 +79,37 @@ public final class ShardedSpace {
         }
     }
 
-    private CompletableFuture<SpaceUsage> sum(Query query) {
-        return sum(query, KeyRange.prefix(query.prefix), NOTHING).thenApply(all -> largest(all, query.childrenMax));
+    private CompletableFuture<SpaceUsage> start(Query query) {
+        return reads.tasks
+                .start(() -> largest(sum(query), query.childrenMax))
+                .exceptionallyCompose(failure -> CompletableFuture.failedFuture(ServiceException.ofFuture(failure)));
     }
 
-    /** Adds the rest of the range to what was counted before it. */
-    private CompletableFuture<SpaceUsage> sum(Query query, KeyRange rest, SpaceUsage before) {
-        if (reads.nanos() - query.deadlineNanos >= 0 || query.abandoned.getAsBoolean()) {
-            return CompletableFuture.completedFuture(merge(before, LATE));
-        }
+    private SpaceUsage sum(Query query) {
         Folders folders = new Folders(query.prefix, query.separator);
-        KeyRange piece = firstPiece(rest, folders);
         ReadTerms terms = new ReadTerms(Consistency.STALE, null, null, query.deadlineNanos + ANSWER_NANOS);
-        return new Part(reads, reads.others().access.node(), terms, piece, query)
-                .run()
-                .thenCompose(usage -> {
-                    SpaceUsage all = merge(before, usage);
-                    byte[] end = piece.end();
-                    if (!all.complete() || end == null || Arrays.equals(end, rest.end())) {
-                        return CompletableFuture.completedFuture(all);
-                    }
-                    boolean cutsFolder = folders.of(end) != null; // Its first part must stay, however small it is.
-                    return sum(
-                            query, new KeyRange(end, rest.end()), cutsFolder ? all : largest(all, query.childrenMax));
-                })
-                .exceptionallyCompose(failure -> ShardPart.isOutdated(failure)
-                        ? sum(query, rest, before)
-                        : CompletableFuture.failedFuture(failure));
+        Retries retries = new Retries(reads, terms);
+        KeyRange rest = KeyRange.prefix(query.prefix);
+        SpaceUsage all = NOTHING;
+        while (!reads.at(query.deadlineNanos).hasPassed() && !query.abandoned.getAsBoolean()) {
+            KeyRange piece = firstPiece(rest, folders);
+            try {
+                all = merge(
+                        all,
+                        reads.replicas.ask(reads.others().access.node(), terms, ShardQuestion.space(piece, query)));
+            } catch (ServiceException e) {
+                retries.pauseOrThrow(e);
+                continue;
+            }
+            byte[] end = piece.end();
+            if (!all.complete() || end == null || Arrays.equals(end, rest.end())) {
+                return all;
+            }
+            boolean cutsFolder = folders.of(end) != null; // Its first part must stay, however small it is.
+            all = cutsFolder ? all : largest(all, query.childrenMax);
+            rest = new KeyRange(end, rest.end());
+        }
+        return merge(all, LATE);
     }
 
     /** Returns the beginning of a range. It lies in one shard, and either within one folder or around whole ones. */
@@ -154,68 +155,5 @@ public final class ShardedSpace {
                 .toList();
         long omitted = all.omitted() + all.children().size() - kept.size();
         return new SpaceUsage(all.keys(), all.bytes(), all.estimated(), all.complete(), omitted, kept);
-    }
-
-    static ShardPart<SpaceUsage> received(ShardReads reads, Caller caller, ReadTerms terms, BodyReader in) {
-        KeyRange range = ShardPart.ranges(in).getFirst();
-        long deadlineNanos = terms.deadlineNanos() - ANSWER_NANOS;
-        Query query = new Query(in.longBytes(), in.longBytes(), in.i32(), deadlineNanos, () -> false);
-        return new Part(reads, caller, terms, range, query);
-    }
-
-    private static final class Part extends ShardPart<SpaceUsage> {
-        private final Query query;
-
-        Part(ShardReads reads, Caller caller, ReadTerms terms, KeyRange range, Query query) {
-            super(reads, caller, terms, List.of(range));
-            this.query = query;
-        }
-
-        @Override
-        void begin(Reading reading) {
-            Counter counter = reads.others().space;
-            if (counter == null) {
-                throw new ServiceException(ServiceException.Kind.NOT_READY, "a node with a replica is starting");
-            }
-            reading.requireOwn(hull());
-            reading.when(counter.count(reading.replica, hull(), query), usage -> {
-                reading.requireOwn(hull());
-                complete(usage);
-            });
-        }
-
-        @Override
-        boolean ask(BodyWriter out) {
-            ask(out, ReadCodec.SPACE).longBytes(query.prefix).longBytes(query.separator);
-            out.i32(query.childrenMax);
-            return true;
-        }
-
-        @Override
-        void write(SpaceUsage usage, BodyWriter out) {
-            ReadCodec.flag(out.i64(usage.keys()).i64(usage.bytes()), usage.estimated());
-            ReadCodec.list(ReadCodec.flag(out, usage.complete()).i64(usage.omitted()), usage.children(), child -> {
-                ReadCodec.flag(out.longBytes(child.name().bytes()), child.folder());
-                ReadCodec.flag(out.i64(child.keys()).i64(child.bytes()), child.estimated());
-            });
-        }
-
-        @Override
-        SpaceUsage read(BodyReader in, int shard, String node) {
-            return new SpaceUsage(
-                    in.i64(),
-                    in.i64(),
-                    ReadCodec.flag(in),
-                    ReadCodec.flag(in),
-                    in.i64(),
-                    ReadCodec.list(
-                            in,
-                            () -> new SpaceUsage.Child(
-                                    ShownKey.of(in.longBytes()),
-                                    ReadCodec.flag(in),
-                                    in.i64(),
-                                    in.i64(),
-                                    ReadCodec.flag(in))));
-        }
     }
 }

@@ -141,7 +141,7 @@ public final class TwoRounds {
     }
 
     /** Returns some results in their order, once all have ended. */
-    public static <T> CompletableFuture<List<T>> all(List<CompletableFuture<T>> results) {
+    private static <T> CompletableFuture<List<T>> all(List<CompletableFuture<T>> results) {
         return CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
                 .thenApply(_ -> results.stream().map(CompletableFuture::join).toList());
     }

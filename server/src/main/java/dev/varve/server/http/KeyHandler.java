@@ -15,6 +15,7 @@ import dev.varve.service.ValueReader;
 import io.netty.buffer.ByteBufAllocator;
 import java.util.Objects;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -111,6 +112,11 @@ final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
     @Override
     public void waitsFor(Wait wait) {
         connection.waitsFor(wait);
+    }
+
+    @Override
+    public void cancelIfClientLeaves(Future<?> task) {
+        connection.cancelIfClientLeaves(task);
     }
 
     @Override

@@ -21,6 +21,7 @@ import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
@@ -64,6 +65,9 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
 
     /** The answer to the suspended request if its deadline passes. Null if no request is suspended. */
     private @Nullable Problem late;
+
+    /** The last task for which a read has waited. */
+    private @Nullable Future<?> task;
 
     private long unansweredBytes;
     private long suspensions;
@@ -408,6 +412,14 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         });
     }
 
+    /** See {@link ReadRequest#cancelIfClientLeaves}. */
+    public final void cancelIfClientLeaves(Future<?> awaited) {
+        task = awaited;
+        if (!channel().isActive()) {
+            awaited.cancel(true);
+        }
+    }
+
     // ---- Answers ----
 
     /** Adds an answer to the queue, and allows the next request to be read. */
@@ -640,6 +652,9 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     @Override
     public void channelInactive(ChannelHandlerContext context) {
         loop.closed(this);
+        if (task != null) {
+            task.cancel(true);
+        }
         output.measure();
         guard(() -> recorder.closed(answerBytes));
         abandonWork();

@@ -7,6 +7,7 @@ import dev.varve.service.ReadRequest;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 import java.util.function.Consumer;
 
 /** A read that a connection waits for. It lends memory to the service, and sends the reply. */
@@ -58,6 +59,11 @@ abstract class PendingRead implements ReadRequest {
     @Override
     public final void waitsFor(Wait wait) {
         connection.waitsFor(wait);
+    }
+
+    @Override
+    public final void cancelIfClientLeaves(Future<?> task) {
+        connection.cancelIfClientLeaves(task);
     }
 
     @Override

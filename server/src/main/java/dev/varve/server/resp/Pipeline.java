@@ -14,6 +14,7 @@ import dev.varve.service.ServiceException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -137,6 +138,11 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
     @Override
     public final void waitsFor(Wait wait) {
         connection.waitsFor(wait);
+    }
+
+    @Override
+    public final void cancelIfClientLeaves(Future<?> task) {
+        connection.cancelIfClientLeaves(task);
     }
 
     @Override
