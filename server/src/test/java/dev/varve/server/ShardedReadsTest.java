@@ -693,8 +693,13 @@ class ShardedReadsTest {
         String node = cluster.leader(shard);
         String revision = "Varve-Min-Revision: " + get(node, "/v1/key?key=z").header("varve-revision");
         AttemptId attempt = nextAttempt();
-        ShardReply.Locked locked = (ShardReply.Locked) lock(attempt, "zz", true);
-        Descriptor source = locked.descriptor();
+        Descriptor source = cluster.shards(node).map().shardWith(bytes("z")).descriptor();
+        ShardRequest lock = new ShardRequest.Lock(attempt, Tenant.SYSTEM, List.of(), List.of(source.range()), true);
+        ShardReply reply = call("z", lock);
+        while (reply instanceof ShardReply.Waiting) {
+            reply = call("z", lock);
+        }
+        ShardReply.Locked locked = (ShardReply.Locked) reply;
         Descriptor target = cluster.shards(node).map().shardWith(bytes("g")).descriptor();
         Descriptor retired =
                 source.retiredAsSource(new Merge(99, target.id(), target.range(), shard, source.range(), 0));
@@ -705,6 +710,9 @@ class ShardedReadsTest {
 
             assertThat(get(node, "/v1/key?key=z&consistency=stale").text()).isEqualTo("z");
             assertThat(exchange(node, line, revision).text()).contains("for more than two seconds");
+            assertThat(get(node, "/v1/keys?limit=1").text())
+                    .as("a first page, which raises the later shards")
+                    .contains("for more than two seconds");
             assertThat(call("z", new ShardRequest.Raise(1))).isInstanceOf(ShardReply.Failed.class);
         } finally {
             var _ = call("z", new ShardRequest.Finish(attempt, ShardRequest.Finish.ABORTED));

@@ -143,12 +143,8 @@ final class Reading implements ReadRequest {
         RevisionToken least = terms.least();
         if (least == null) {
             whenConsistent(then);
-        } else {
-            whenAtLeast(least, () -> whenNotFrozen(then));
+            return;
         }
-    }
-
-    private void whenAtLeast(RevisionToken least, Runnable then) {
         terms.requireIncarnation(store.incarnation());
         if (least.revision() <= store.revision()) {
             whenConsistent(then);
