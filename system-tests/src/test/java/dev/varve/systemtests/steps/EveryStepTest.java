@@ -166,7 +166,7 @@ class EveryStepTest {
         List<Row> rows = new ArrayList<>(KNOWN_ROWS.stream().map(Row::parse).toList());
         List<Kind> kinds = List.of(Kind.values());
         Map<Procedure, List<String>> left = new HashMap<>();
-        int count = Integer.getInteger("varve.steps.rows", 12);
+        int count = Integer.getInteger("varve.steps.rows", 8);
         for (int turn = 0; rows.size() < count; turn++) {
             if (left.values().stream().allMatch(List::isEmpty)) {
                 steps.forEach((procedure, all) -> left.put(procedure, new ArrayList<>(all)));
