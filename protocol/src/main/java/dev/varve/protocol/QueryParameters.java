@@ -63,6 +63,7 @@ public final class QueryParameters {
     // ---- Shards ----
 
     public static final String SHARD = "shard";
+    public static final String WITH = "with";
     public static final String JOB = "job";
     public static final String REPLICAS = "replicas";
     public static final String PAUSED = "paused";

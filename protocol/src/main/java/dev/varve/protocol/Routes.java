@@ -74,6 +74,7 @@ public final class Routes {
     public static final String SHARDS = "/v1/shards";
     public static final String SHARDS_ENABLE = "/v1/shards/enable";
     public static final String SHARDS_SPLIT = "/v1/shards/split";
+    public static final String SHARDS_MERGE = "/v1/shards/merge";
     public static final String SHARDS_MOVE = "/v1/shards/move";
     public static final String SHARDS_RECOVER = "/v1/shards/recover";
     public static final String SHARDS_CANCEL = "/v1/shards/cancel";

@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param kept the prefixes inside which no shard is split
  * @param jobs the running jobs, and the last ones that have ended, by their numbers
  * @param balancer null without shards
+ * @param retired the shards that a merge has retired, and that are not deleted yet
  */
 public record ShardStatus(
         int replicas,
@@ -20,13 +21,26 @@ public record ShardStatus(
         List<ShownKey> kept,
         List<ShardJob> jobs,
         List<Node> nodes,
-        @Nullable Balancer balancer) {
+        @Nullable Balancer balancer,
+        List<Retired> retired) {
 
     public ShardStatus {
         shards = List.copyOf(shards);
         kept = List.copyOf(kept);
         jobs = List.copyOf(jobs);
         nodes = List.copyOf(nodes);
+        retired = List.copyOf(retired);
+    }
+
+    /** Creates a status without retired shards. */
+    public ShardStatus(
+            int replicas,
+            List<Shard> shards,
+            List<ShownKey> kept,
+            List<ShardJob> jobs,
+            List<Node> nodes,
+            @Nullable Balancer balancer) {
+        this(replicas, shards, kept, jobs, nodes, balancer, List.of());
     }
 
     /** Creates a status without a balancer. */
@@ -43,6 +57,7 @@ public record ShardStatus(
      * @param sizeBytes the size of the files of one replica
      * @param liveBytes the part of these that is still needed, before compression
      * @param dataBytes the estimated size of its live keys and values, before compression; null if that is unknown
+     * @param pinned true if an operator has split at its first key, so that the balancer does not merge across that key
      */
     public record Shard(
             int id,
@@ -52,10 +67,24 @@ public record ShardStatus(
             long sizeBytes,
             long liveBytes,
             @Nullable Long dataBytes,
-            List<Replica> replicas) {
+            List<Replica> replicas,
+            boolean pinned) {
 
         public Shard {
             replicas = List.copyOf(replicas);
+        }
+
+        /** Creates a shard that is not pinned. */
+        public Shard(
+                int id,
+                @Nullable ShownKey start,
+                @Nullable ShownKey end,
+                @Nullable String leader,
+                long sizeBytes,
+                long liveBytes,
+                @Nullable Long dataBytes,
+                List<Replica> replicas) {
+            this(id, start, end, leader, sizeBytes, liveBytes, dataBytes, replicas, false);
         }
 
         /** Creates a shard whose data have an unknown size. */
@@ -92,7 +121,8 @@ public record ShardStatus(
                     sizeBytes,
                     liveBytes,
                     dataBytes,
-                    replicas);
+                    replicas,
+                    pinned);
         }
 
         private void write(JsonWriter json) {
@@ -104,6 +134,7 @@ public record ShardStatus(
             json.number("liveBytes", liveBytes);
             json.number("dataBytes", dataBytes);
             json.objects("replicas", replicas, Replica::write);
+            json.flag("pinned", pinned);
         }
 
         private static Shard read(JsonFields json) {
@@ -115,7 +146,29 @@ public record ShardStatus(
                     json.number("sizeBytes"),
                     json.number("liveBytes"),
                     json.optionalNumber("dataBytes"),
-                    json.objects("replicas", Replica::read));
+                    json.objects("replicas", Replica::read),
+                    json.flag("pinned"));
+        }
+    }
+
+    /**
+     * A shard without keys. It stays until no backup and no other shard needs it.
+     *
+     * @param shard with the range that it had
+     * @param mergedInto the shard that got its keys
+     * @param note why it is not deleted yet, or null
+     */
+    public record Retired(
+            Shard shard, int mergedInto, @Nullable String note) {
+
+        private void write(JsonWriter json) {
+            shard.write(json);
+            json.number("mergedInto", mergedInto);
+            json.text("note", note);
+        }
+
+        private static Retired read(JsonFields json) {
+            return new Retired(Shard.read(json), (int) json.number("mergedInto"), json.optionalText("note"));
         }
     }
 
@@ -349,7 +402,10 @@ public record ShardStatus(
                 kept.stream().map(prefix -> prefix.shownIf(readable)).toList(),
                 jobs.stream().map(job -> job.shownIf(readable)).toList(),
                 nodes,
-                balancer);
+                balancer,
+                retired.stream()
+                        .map(old -> new Retired(old.shard.shownIf(readable), old.mergedInto, old.note))
+                        .toList());
     }
 
     public String toJson() {
@@ -360,6 +416,7 @@ public record ShardStatus(
             json.objects("jobs", jobs, ShardJob::write);
             json.objects("nodes", nodes, Node::write);
             json.object("balancer", balancer, Balancer::write);
+            json.objects("retired", retired, Retired::write);
         });
     }
 
@@ -372,6 +429,7 @@ public record ShardStatus(
                 json.objects("kept", fields -> ShownKey.read("prefix", fields)),
                 json.objects("jobs", ShardJob::read),
                 json.objects("nodes", Node::read),
-                json.optionalObject("balancer", Balancer::read));
+                json.optionalObject("balancer", Balancer::read),
+                json.objects("retired", Retired::read));
     }
 }

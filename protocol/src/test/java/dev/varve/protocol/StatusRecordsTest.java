@@ -147,12 +147,15 @@ class StatusRecordsTest {
         ShardStatus status = new ShardStatus(
                 3,
                 List.of(
-                        new ShardStatus.Shard(1, null, own, "a", 1L << 40, 5, 1L << 35, replicas),
+                        new ShardStatus.Shard(1, null, own, "a", 1L << 40, 5, 1L << 35, replicas, true),
                         new ShardStatus.Shard(2, own, foreign, null, 0, 0, List.of())),
                 List.of(own, foreign),
                 List.of(
                         new ShardJob(1, "split", "done", 1, 2, foreign, null, null, TIME, TIME, 0, 0, null),
-                        new ShardJob(2, "move", "fetch", 1, null, null, "a", "d", TIME, null, 3, 4, "waits", "drain")),
+                        new ShardJob(2, "move", "fetch", 1, null, null, "a", "d", TIME, null, 3, 4, "waits", "drain"),
+                        new ShardJob(
+                                3, "merge", "copy", 1, 3, own, null, null, TIME, null, 3, 4, null, "merge", "small",
+                                2)),
                 List.of(new ShardStatus.Node("a", true, 1, 64, 1L << 40, 1L << 41, "east", true, false, 7)),
                 new ShardStatus.Balancer(
                         true,
@@ -161,7 +164,9 @@ class StatusRecordsTest {
                         600,
                         60,
                         2,
-                        List.of(new ShardStatus.Obstacle("size", ShardStatus.Obstacle.NO_ROOM, 1, "a", "full"))));
+                        List.of(new ShardStatus.Obstacle("size", ShardStatus.Obstacle.NO_ROOM, 1, "a", "full"))),
+                List.of(new ShardStatus.Retired(
+                        new ShardStatus.Shard(4, foreign, null, "a", 1, 1, replicas), 5, "why")));
 
         assertThat(ShardStatus.parse(status.toJson())).isEqualTo(status);
         ShardStatus shown = status.shownIf(key -> key[0] == 'a');

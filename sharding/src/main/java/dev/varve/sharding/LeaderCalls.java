@@ -203,6 +203,10 @@ final class LeaderCalls implements ShardCalls {
 
     /** @param checked the request with its sender, if it is a scan */
     private void route(int shard, ShardRequest request, @Nullable CheckedScan checked, Consumer<ShardReply> reply) {
+        if (shards.map().catalogue().isGone(shard)) {
+            reply.accept(ofGone(request));
+            return;
+        }
         String leader = leaders.likely(shard);
         ShardReplica local = host.replica(shard);
         if (leader != null && !leader.equals(host.node())) {
@@ -220,6 +224,15 @@ final class LeaderCalls implements ShardCalls {
         } else {
             handle(local, request, reply);
         }
+    }
+
+    /** A shard goes only when it has no decision row and no prepared row. So its answers are known. */
+    static ShardReply ofGone(ShardRequest request) {
+        return switch (request) {
+            case ShardRequest.Ask _ -> new ShardReply.Done(ShardRequest.Finish.ABORTED);
+            case ShardRequest.Finish _ -> new ShardReply.Done(0);
+            default -> new ShardReply.Unavailable("it has been merged and deleted");
+        };
     }
 
     /** The home is on this node. If its replica has been closed, the attempt gets no decision. */

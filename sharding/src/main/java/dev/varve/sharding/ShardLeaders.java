@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -112,6 +113,11 @@ final class ShardLeaders {
     /** Forgets all leaders and open questions. */
     void clear() {
         searches.clear();
+    }
+
+    /** Forgets the leaders of some shards. */
+    void forget(IntPredicate shards) {
+        searches.keySet().removeIf(shards::test);
     }
 
     private @Nullable String local(int shard) {

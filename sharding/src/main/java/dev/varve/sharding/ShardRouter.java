@@ -4,6 +4,7 @@ import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.GoneShards;
 import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.shards.WrongShard;
 import dev.varve.replication.group.AppliedQuestions;
@@ -22,6 +23,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -38,6 +40,12 @@ import org.jspecify.annotations.Nullable;
 public final class ShardRouter {
 
     private static final long DRAIN_MILLIS = 2;
+
+    /** How often a write that a retired shard has refused looks for the merged shard in the map. */
+    private static final long MAP_MILLIS = 20;
+
+    /** The router of a gone shard hands its writes over within this time, or gets a further period. */
+    private static final long CLOSE_MILLIS = 5000;
 
     private final Shards shards;
     private final ShardHost host;
@@ -60,6 +68,9 @@ public final class ShardRouter {
     /** Null until the root has started. */
     private volatile @Nullable Root root;
 
+    /** The shards whose lanes and searches have been dropped. */
+    private volatile GoneShards gone = GoneShards.NONE;
+
     /** The parts of the root's latest replica that stay in use after its end. */
     private record Root(ShardReplica replica, int writeBytesMax) {
 
@@ -69,7 +80,13 @@ public final class ShardRouter {
     }
 
     /** The caller of one shard. It ends with the port of its transport. */
-    private record Lane(RaftTransport transport, CommandRouter router, AppliedQuestions applied) {}
+    private record Lane(RaftTransport transport, CommandRouter router, AppliedQuestions applied) {
+
+        void close() {
+            router.close();
+            applied.close();
+        }
+    }
 
     /** Must be called before the first replica starts. */
     ShardRouter(Shards shards, ShardHost host, Ticker ticker, Executor waitingThreads, int readThreads) {
@@ -83,6 +100,7 @@ public final class ShardRouter {
                 task -> calls.later(task, DRAIN_MILLIS),
                 order::submit);
         host.findLeadersBy(this::knowsLeader, this::leader, this::doubt);
+        shards.onChange(this::dropGone);
         host.listen(new ShardHost.Listener() {
             @Override
             public void started(ShardReplica replica) {
@@ -105,10 +123,36 @@ public final class ShardRouter {
         lanes.forEach((shard, lane) -> {
             if (!lane.transport.equals(host.transport(shard)) && lanes.remove(shard, lane)) { // A node was rebuilt.
                 leaders.clear();
-                lane.router.close();
-                lane.applied.close();
+                lane.close();
             }
         });
+    }
+
+    private void dropGone() {
+        GoneShards now = shards.map().catalogue().gone();
+        if (now.equals(gone)) {
+            return;
+        }
+        gone = now;
+        lanes.forEach((shard, lane) -> {
+            if (now.contains(shard) && lanes.remove(shard, lane)) {
+                closeWhenIdle(lane);
+            }
+        });
+        leaders.forget(now::contains);
+        host.forgetGone();
+    }
+
+    private void closeWhenIdle(Lane lane) {
+        calls.later(
+                () -> {
+                    if (lane.router.hasUnanswered()) {
+                        closeWhenIdle(lane);
+                    } else {
+                        lane.close();
+                    }
+                },
+                CLOSE_MILLIS);
     }
 
     private Root root() {
@@ -222,8 +266,8 @@ public final class ShardRouter {
         public void take(MovedCommand moved, @Nullable Descriptor descriptor) {
             if (descriptor != null) {
                 shards.learn(descriptor);
-                if (!hasMoved(moved.command())) { // The same shard would refuse it for ever.
-                    moved.callback().accept(moved.giveUp(WrongShard.failure(descriptor)));
+                if (!hasMoved(moved.command())) {
+                    awaitMap(moved, descriptor);
                     return;
                 }
             }
@@ -234,6 +278,22 @@ public final class ShardRouter {
                 Write write = new Write(moved.command(), moved.deadlineNanos(), moved.callback());
                 write.moved = moved;
                 drain.returned(write, moved.number());
+            }
+        }
+
+        /**
+         * The map applies a merge only when it knows the former ranges of both partners. The write still counts as
+         * sent meanwhile, so the later writes of its key stay behind it. Any other shard would refuse it for ever.
+         */
+        private void awaitMap(MovedCommand moved, Descriptor descriptor) {
+            Command command = moved.command();
+            long leftNanos = command.deadlineNanos(moved.deadlineNanos()) - ticker.nanos();
+            if (descriptor.isRetired()
+                    && !command.staysInShard()
+                    && leftNanos > TimeUnit.MILLISECONDS.toNanos(2 * MAP_MILLIS)) {
+                calls.later(() -> take(moved, descriptor), MAP_MILLIS);
+            } else {
+                moved.callback().accept(moved.giveUp(WrongShard.failure(descriptor)));
             }
         }
     }

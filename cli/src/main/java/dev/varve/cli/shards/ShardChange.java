@@ -130,6 +130,7 @@ abstract sealed class ShardChange implements Callable<Integer> {
             description = {
                 "Splits a shard in two, and waits for the result.",
                 "The new shard gets the keys from KEY on, and stays on the same nodes. Requests go on.",
+                "The boundary is pinned, also if it exists already: the balancer does not merge across it.",
                 OUTPUT
             })
     static final class Split extends ShardChange {
@@ -167,13 +168,46 @@ abstract sealed class ShardChange implements Callable<Integer> {
         }
     }
 
-    /** Cancels a move or a split. */
+    /** Merges two shards. */
+    @Command(
+            name = "merge",
+            description = {
+                "Merges two neighbouring shards into a new one, and waits for the result.",
+                "The larger shard copies the smaller one while requests go on. The new shard is on the nodes of the"
+                        + " larger one, and both old shards are deleted later. The command removes the pin of their boundary.",
+                "The first merge raises the cluster to level 9, which versions before 0.5.0 cannot open.",
+                OUTPUT
+            })
+    static final class Merge extends ShardChange {
+
+        @Parameters(
+                index = "0",
+                paramLabel = "SHARD",
+                description = "The id of a shard, as 'varve shards list' shows it.")
+        private String shard = "";
+
+        @Parameters(index = "1", paramLabel = "NEIGHBOUR", description = "The id of the shard before or after it.")
+        private String neighbour = "";
+
+        Merge(Console console) {
+            super(console);
+        }
+
+        @Override
+        public Integer call() throws IOException {
+            int one = shardId(shard);
+            int other = shardId(neighbour);
+            return run(shards -> shards.merge(one, other));
+        }
+    }
+
+    /** Cancels a move, a split or a merge. */
     @Command(
             name = "cancel",
             description = {
-                "Cancels a move or a split, and waits for the result.",
-                "The shard stays as it is, and the target of a move deletes what it has copied. A split can be"
-                        + " cancelled until it is written.",
+                "Cancels a move, a split or a merge, and waits for the result.",
+                "The shards stay as they are, and what was copied is deleted. A split or merge can be cancelled until"
+                        + " it is written.",
                 OUTPUT
             })
     static final class Cancel extends ShardChange {

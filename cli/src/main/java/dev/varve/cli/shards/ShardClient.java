@@ -41,6 +41,8 @@ public final class ShardClient {
     private static final String SEE_LIST = " 'varve shards list' shows the state.";
     private static final String NOT_SHOWN = "The change was accepted, but the list of shards does not show it";
     private static final String TOO_OLD = "The server is too old for shards. Upgrade all nodes to 0.4.0 or later.";
+    private static final String TOO_OLD_TO_MERGE =
+            "The server is too old to merge shards. Upgrade all nodes to 0.5.0 or later.";
 
     private final VarveClient client;
     private final Console console;
@@ -119,6 +121,12 @@ public final class ShardClient {
         return run(new RequestTarget(Routes.SHARDS_SPLIT).with(QueryParameters.SHARD, Integer.toString(shard)));
     }
 
+    Result merge(int shard, int other) throws IOException {
+        return run(new RequestTarget(Routes.SHARDS_MERGE)
+                .with(QueryParameters.SHARD, Integer.toString(shard))
+                .with(QueryParameters.WITH, Integer.toString(other)));
+    }
+
     Result move(int shard, @Nullable String from, @Nullable String to) throws IOException {
         return run(new RequestTarget(Routes.SHARDS_MOVE)
                 .with(QueryParameters.SHARD, Integer.toString(shard))
@@ -126,7 +134,7 @@ public final class ShardClient {
                 .with(QueryParameters.TO, to));
     }
 
-    /** Cancels a move or a split, and returns it when it has ended. */
+    /** Cancels a job, and returns it when it has ended. */
     Result cancel(long number) throws IOException {
         RequestTarget target = new RequestTarget(Routes.SHARDS_CANCEL).with(QueryParameters.JOB, Long.toString(number));
         ShardJob job = ShardJob.parse(send("POST", target));
@@ -214,7 +222,8 @@ public final class ShardClient {
             throw new Failure("It is unknown whether the cluster has accepted the change." + SEE_LIST, e);
         } catch (RefusedException e) {
             boolean old = e.code().equals(ErrorCode.NO_SUCH_ROUTE.code());
-            throw new Failure(old ? TOO_OLD : Printable.line(ErrorMessage.of(e)), e);
+            String tooOld = target.text().startsWith(Routes.SHARDS_MERGE) ? TOO_OLD_TO_MERGE : TOO_OLD;
+            throw new Failure(old ? tooOld : Printable.line(ErrorMessage.of(e)), e);
         }
     }
 
@@ -241,6 +250,8 @@ public final class ShardClient {
         ShardStatus.Shard shard = status.shard(subject(job));
         if (shard == null || shard.leader() == null) {
             return false;
+        } else if (job.partner() != null) {
+            return status.shard(job.shard()) == null && status.shard(job.partner()) == null;
         }
         ShardStatus.Replica added = job.to() == null ? null : shard.on(job.to());
         ShardStatus.Replica removed = job.from() == null || job.from().equals(job.to()) ? null : shard.on(job.from());
@@ -249,8 +260,8 @@ public final class ShardClient {
 
     /** Shows the progress of a job, and returns it when it has ended. */
     ShardJob follow(ShardJob begun) throws IOException {
-        console.say(
-                "Job " + begun.number() + " " + ShardText.purpose(begun) + ". It goes on if this command is stopped.");
+        console.say("Job " + begun.number() + " " + ShardText.purpose(begun)
+                + (begun.isRunning() ? ". It goes on if this command is stopped." : "."));
         return awaitEnd(begun);
     }
 

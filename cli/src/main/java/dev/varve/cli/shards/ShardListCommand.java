@@ -19,6 +19,7 @@ import picocli.CommandLine.Mixin;
         name = "list",
         description = {
             "Shows the keys and the nodes of each shard, the kept prefixes, the running jobs, and what hinders the balancer.",
+            "It also shows pins, retired shards, and the reasons for the balancer's last splits and merges.",
             "DATA estimates the live keys and values. FILES is the disk space of a replica, which shrinks later.",
             "Keys that the user may not read are hidden. -o json prints the answer of /v1/shards.",
             "Exit code 1: a shard has no leader, or a replica is lost."

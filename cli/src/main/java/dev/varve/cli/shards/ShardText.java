@@ -12,9 +12,11 @@ import dev.varve.protocol.ShardStatus.Replica;
 import dev.varve.protocol.ShardStatus.Shard;
 import dev.varve.protocol.ShownKey;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.Gatherers;
 
@@ -24,9 +26,12 @@ public final class ShardText {
     /** A drawing of so many shards fits into 120 columns. */
     private static final int SHARDS_IN_A_DRAWING = 16;
 
+    /** The list gives the reasons for so many of the balancer's last splits and merges. */
+    private static final int REASONS = 5;
+
     private ShardText() {}
 
-    /** Returns the table of shards, their drawing by node, their problems, the kept prefixes and the running jobs. */
+    /** Returns the table of shards, their drawing by node, and a line for each other thing that the status has. */
     static List<String> list(ShardStatus status) {
         List<String> lines = new ArrayList<>();
         if (!status.shards().isEmpty()) {
@@ -41,6 +46,8 @@ public final class ShardText {
         }
         List<String> notes = new ArrayList<>(problems(status));
         status.kept().forEach(prefix -> notes.add("kept together: " + key(prefix)));
+        status.retired().forEach(retired -> notes.add(line(retired)));
+        notes.addAll(lastBoundaries(status));
         status.jobs().stream().filter(ShardJob::isRunning).forEach(job -> notes.add(line(job)));
         notes.addAll(balancer(status));
         if (!lines.isEmpty() && !notes.isEmpty()) {
@@ -59,7 +66,7 @@ public final class ShardText {
                     Sizes.show(shard.sizeBytes()),
                     shard.leader() == null ? "none" : Printable.of(shard.leader()),
                     nodes(shard),
-                    keys(shard));
+                    keys(shard) + (shard.pinned() ? " (start pinned)" : ""));
         }
         return table.lines();
     }
@@ -163,9 +170,39 @@ public final class ShardText {
 
     /** Returns a line about a running job. */
     static String line(ShardJob job) {
-        String rule = job.rule() == null ? "" : " (rule '" + Printable.of(job.rule()) + "')";
         String since = ", since " + job.started().truncatedTo(ChronoUnit.SECONDS);
-        return "job " + job.number() + " " + purpose(job) + rule + since + ": " + step(job, true);
+        return "job " + job.number() + " " + purpose(job) + rule(job) + since + ": " + step(job, true);
+    }
+
+    private static String rule(ShardJob job) {
+        String reason = job.reason() == null ? "" : ": " + Printable.line(job.reason());
+        return job.rule() == null ? "" : " (rule '" + Printable.of(job.rule()) + "'" + reason + ")";
+    }
+
+    private static String line(ShardStatus.Retired retired) {
+        Shard shard = retired.shard();
+        return "shard " + shard.id() + " is retired: it was merged into shard " + retired.mergedInto() + ", and has "
+                + Sizes.show(shard.sizeBytes()) + " of files on " + nodes(shard) + " until it is deleted"
+                + (retired.note() == null ? "" : " (" + Printable.line(retired.note()) + ")");
+    }
+
+    /** Returns a line for each of the last splits and merges that the balancer has made. */
+    private static List<String> lastBoundaries(ShardStatus status) {
+        List<String> lines = new ArrayList<>();
+        for (ShardJob job : status.jobs()) {
+            Instant ended = job.ended();
+            if (ended != null && job.step().equals(ShardJob.DONE) && job.rule() != null && job.child() != null) {
+                String how = job.partner() == null ? "split off shard " + job.shard() : "merged from " + partners(job);
+                lines.add("shard " + job.child() + " was " + how + " at " + ended.truncatedTo(ChronoUnit.SECONDS)
+                        + rule(job));
+            }
+        }
+        return lines.subList(Math.max(0, lines.size() - REASONS), lines.size());
+    }
+
+    private static String partners(ShardJob merge) {
+        int partner = Objects.requireNonNullElse(merge.partner(), 0);
+        return "the shards " + Math.min(merge.shard(), partner) + " and " + Math.max(merge.shard(), partner);
     }
 
     /** Returns a sentence about the keys and the nodes of a shard. */
@@ -200,6 +237,9 @@ public final class ShardText {
         String to = job.to() == null ? null : Printable.of(job.to());
         return switch (job.kind()) {
             case "enable" -> "enables shards";
+            case String kind
+            when kind.equals("split") && job.child() == null -> "pins the first key of shard " + job.shard();
+            case "merge" -> "merges " + partners(job);
             case "split" -> "splits shard " + job.shard() + (job.key() == null ? "" : " at " + key(job.key()));
             case "refill" -> "replaces the lost" + replica + " on " + to;
             default ->
@@ -211,14 +251,15 @@ public final class ShardText {
     }
 
     static boolean copies(ShardJob job) {
-        return job.step().equals("fetch") && job.totalBytes() > 0;
+        return (job.step().equals("fetch") || job.step().equals("copy")) && job.totalBytes() > 0;
     }
 
     /** Returns the present step of a job, and what it waits for. */
     static String step(ShardJob job, boolean withBytes) {
         String words = switch (job.step()) {
             case "flush" -> "flushing the replicas";
-            case "write" -> "writing the split";
+            case "copy" -> "copying shard " + job.partner();
+            case "write" -> job.kind().equals("merge") ? "writing the merge" : "writing the split";
             case "link" -> "starting the new shard";
             case "members" -> "choosing the replicas";
             case "trim" -> "cleaning up";

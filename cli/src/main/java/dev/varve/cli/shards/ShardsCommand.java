@@ -24,6 +24,7 @@ public final class ShardsCommand implements Callable<Integer> {
                 .addSubcommand(new ShardChange.Enable(console))
                 .addSubcommand(new ShardListCommand(console))
                 .addSubcommand(new ShardChange.Split(console))
+                .addSubcommand(new ShardChange.Merge(console))
                 .addSubcommand(new ShardChange.Move(console))
                 .addSubcommand(new RecoverCommand(console))
                 .addSubcommand(new ShardChange.Cancel(console))

@@ -168,6 +168,60 @@ class ShardsCommandTest {
         assertThat(changes).containsExactly("POST /v1/shards/enable?replicas=3&confirm=true");
     }
 
+    private static ShardJob merge(String step, @Nullable String rule, @Nullable String reason) {
+        Instant ended = step.equals(ShardJob.DONE) ? Instant.EPOCH : null;
+        return new ShardJob(
+                7,
+                "merge",
+                step,
+                2,
+                3,
+                ShownKey.of("m"),
+                null,
+                null,
+                Instant.EPOCH,
+                ended,
+                1 << 20,
+                4 << 20,
+                null,
+                rule,
+                reason,
+                1);
+    }
+
+    @Test
+    void aMergeSucceedsOnlyWhenTheListShowsItsShardInPlaceOfBoth() {
+        Shard lower = shard(1, null, "m", "a:leader", "b", "c");
+        Shard merged = shard(3, null, null, "a:leader", "b", "c");
+        changeAnswer = merge("copy", null, null).toJson();
+        lists.add(status(List.of(merge("done", null, null)), lower, merged));
+        assertThat(shell.runOutOfTime("shards", "merge", "1", "2")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.run("shards", "merge", "1", "x")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.run("shards", "merge", "1")).isEqualTo(ExitCode.USAGE);
+
+        lists.add(status(List.of(merge("done", null, null)), merged));
+        assertThat(shell.run("shards", "merge", "1", "2")).isZero();
+        assertThat(shell.err()).contains("Job 7 merges the shards 1 and 2.", "copying shard 1, 1.0 MiB of 4.0 MiB");
+        assertThat(shell.out()).isEqualTo("Shard 3 has all keys, on a b c.\n");
+        assertThat(changes).containsOnly("POST /v1/shards/merge?shard=1&with=2");
+    }
+
+    @Test
+    void theListShowsPinsRetiredShardsAndReasons() {
+        Shard upper = shard(4, "t", null, "a:leader", "b", "c");
+        Shard pinned = new Shard(4, upper.start(), null, "a", 1, 1, 1L, upper.replicas(), true);
+        ShardStatus.Retired retired = new ShardStatus.Retired(shard(1, null, "m", "a", "b", "c"), 3, "a backup\033");
+        List<ShardJob> jobs = List.of(merge("done", "merge", "both are small"));
+        lists.add(new ShardStatus(3, List.of(pinned), List.of(), jobs, List.of(), null, List.of(retired)));
+        assertThat(shell.run("shards", "list")).isZero();
+        assertThat(shell.out())
+                .contains(
+                        "from 't' on (start pinned)",
+                        "shard 1 is retired: it was merged into shard 3, and has 2.0 KiB of files on a b c",
+                        "shard 3 was merged from the shards 1 and 2 at 1970-01-01T00:00:00Z (rule 'merge': both are small)")
+                .doesNotContain("\033");
+    }
+
     private static ShardStatus balanced(boolean paused, Node node, ShardStatus.Obstacle... obstacles) {
         return new ShardStatus(
                 3,

@@ -38,6 +38,13 @@ public final class GoneShards {
         return new GoneShards(more);
     }
 
+    /** Returns the ids that are in this set or in another one. */
+    public GoneShards with(GoneShards others) {
+        NavigableMap<Integer, Integer> more = new TreeMap<>(intervals);
+        others.intervals.forEach((first, last) -> add(more, first, last));
+        return new GoneShards(more);
+    }
+
     private static void add(NavigableMap<Integer, Integer> intervals, int first, int last) {
         if (first <= Descriptor.ROOT || last < first) {
             throw new IllegalArgumentException("the shards " + first + " to " + last + " cannot be gone");

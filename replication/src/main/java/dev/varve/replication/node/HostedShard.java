@@ -157,6 +157,15 @@ final class HostedShard implements ReplicaLoop.Source<HostedReplica> {
         return last == null ? ReplicaReport.closed(shard, "", ReplicaReport.State.OPENING, "") : last.report();
     }
 
+    /** Closes the replica, and does not hand over. */
+    void abandon(String reason) {
+        loop.stop();
+        HostedReplica last = loop.replica();
+        if (last != null) {
+            last.abandon(reason);
+        }
+    }
+
     /** Hands over if the replica leads, and closes it. */
     void close() {
         loop.stop();

@@ -768,7 +768,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         }
     }
 
-    /** Closes a replica whose group is in another epoch now, so that no member of its own could take over. */
+    /** Closes a replica whose group is gone or in another epoch, so that no member of its own could take over. */
     void abandon(String reason) {
         retire(reason);
         if (!closed) {

@@ -188,6 +188,20 @@ public final class ShardHost {
                 : open.callers.computeIfAbsent(shard, id -> open.transport.calling(Envelope.of(id)));
     }
 
+    /** Drops what this node keeps for its calls to shards that are gone. */
+    public void forgetGone() {
+        Port open = port;
+        if (open == null) {
+            return;
+        }
+        for (int shard : List.copyOf(open.callers.keySet())) {
+            if (places.isGone(shard)) {
+                open.callers.remove(shard);
+                peers.places().forget(shard);
+            }
+        }
+    }
+
     /** Returns the timers that end only with the node, and not with its port. */
     public Timers timers() {
         return timers;
@@ -351,7 +365,8 @@ public final class ShardHost {
      * the member is not in the group. The order fails, and must be repeated, while reads
      * {@linkplain ShardReplica#tryHold hold} the replica. After a crash the replica is whole or gone. Never blocks.
      *
-     * @param member the member that the caller means, as in the {@link #report}. Another one is not deleted
+     * @param member the member that the caller means, as in the {@link #report}. Another one is not deleted, unless the
+     *     shard is gone
      * @param callback receives null once the node has no replica of the shard, or why it may still have one
      */
     public void delete(int shard, String member, Consumer<@Nullable StoreException> callback) {
@@ -368,6 +383,9 @@ public final class ShardHost {
                         "node '" + node() + "' keeps its replica of shard " + shard + " until its reads have ended");
             }
             try {
+                if (replica != null && places.isGone(shard)) { // No other replica is left to take over.
+                    hosted.abandon("shard " + shard + " has been merged and deleted");
+                }
                 hosted.close();
                 requireDeletable(shard, hosted, member); // A store that was being opened has shown its member.
                 node.directories().delete(shard);
@@ -444,7 +462,8 @@ public final class ShardHost {
 
     private void requireDeletable(int shard, HostedShard hosted, String member) {
         HostedReplica replica = hosted.replica();
-        if (!hosted.member().equals(member) || (replica != null && replica.leadingTerm() != 0)) {
+        if (!places.isGone(shard)
+                && (!hosted.member().equals(member) || (replica != null && replica.leadingTerm() != 0))) {
             throw new StoreException(
                     Kind.INVALID_ARGUMENT,
                     "the replica of shard " + shard + " on node '" + node() + "' was not deleted: "
@@ -723,6 +742,18 @@ public final class ShardHost {
         public List<String> voters(int shard) {
             ShardPlaces known = catalogue;
             return known == null ? List.of() : known.voters(shard);
+        }
+
+        @Override
+        public boolean isRetired(int shard) {
+            ShardPlaces known = catalogue;
+            return known != null && known.isRetired(shard);
+        }
+
+        @Override
+        public boolean isGone(int shard) {
+            ShardPlaces known = catalogue;
+            return known != null && known.isGone(shard);
         }
 
         @Override

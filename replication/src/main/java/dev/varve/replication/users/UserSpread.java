@@ -143,14 +143,15 @@ public final class UserSpread {
         List<Integer> lacking = lacking(shards(), wanted);
         looks.keySet().retainAll(lacking);
         missed.retainAll(lacking);
+        written.keySet().removeIf(group -> places.isGone(group.shard) || places.isGone(group.child));
         lacking.forEach(shard -> looks.merge(shard, 1, (before, one) -> Math.min(OVERDUE_LOOKS, before + one)));
         ask(lacking, wanted);
     }
 
-    /** A child that is only planned will inherit the row of its parent. */
+    /** A child that is only planned will inherit the row of its parent. A retired shard serves no user. */
     private List<Integer> shards() {
         return places.shards().stream()
-                .filter(shard -> !places.isPlanned(shard))
+                .filter(shard -> !places.isPlanned(shard) && !places.isRetired(shard))
                 .toList();
     }
 

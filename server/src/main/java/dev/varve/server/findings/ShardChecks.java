@@ -64,6 +64,7 @@ final class ShardChecks {
                         lost(status),
                         tooFew(status),
                         jobs(status, now),
+                        RetiredShardChecks.check(status, now),
                         obstacles(status),
                         busiest(status, load))
                 .flatMap(List::stream)
@@ -89,8 +90,7 @@ final class ShardChecks {
 
     private static @Nullable ShardJob jobOf(ShardStatus status, Shard shard) {
         return status.jobs().stream()
-                .filter(job ->
-                        job.isRunning() && (job.shard() == shard.id() || Objects.equals(job.child(), shard.id())))
+                .filter(job -> job.isRunning() && job.concerns(shard.id()))
                 .findFirst()
                 .orElse(null);
     }
@@ -117,7 +117,7 @@ final class ShardChecks {
     private static boolean isBeingLinked(ShardStatus status, Shard shard) {
         ShardJob job = jobOf(status, shard);
         return job != null
-                && job.shard() != shard.id()
+                && Objects.equals(job.child(), shard.id())
                 && Set.of("write", "link").contains(job.step());
     }
 
@@ -203,7 +203,8 @@ final class ShardChecks {
         ShardJob job = jobOf(status, shard);
         return job == null
                 || !((job.kind().equals("move") && node.equals(job.to()))
-                        || (job.shard() != shard.id() && replica.state().equals("missing")));
+                        || (Objects.equals(job.child(), shard.id())
+                                && replica.state().equals("missing")));
     }
 
     private static Finding lost(ShardStatus status, String node, String state, List<Shard> shards) {
@@ -424,9 +425,9 @@ final class ShardChecks {
     }
 
     private static Finding job(ShardJob job, Duration age) {
-        String copied = job.step().equals("fetch") && job.totalBytes() > 0
-                ? ", and has copied " + Words.size(job.doneBytes()) + " of " + Words.size(job.totalBytes()) + " to "
-                        + job.to()
+        String copied = Set.of("fetch", "copy").contains(job.step()) && job.totalBytes() > 0
+                ? ", and has copied " + Words.size(job.doneBytes()) + " of " + Words.size(job.totalBytes())
+                        + (job.partner() == null ? " to " + job.to() : " from shard " + job.partner())
                 : "";
         String slow = "A slow copy may need a higher --catch-up-bytes-per-second on the leader of the shard.";
         return new Finding(
@@ -441,6 +442,13 @@ final class ShardChecks {
                     when kind.equals("split") && List.of("flush", "write").contains(job.step()) ->
                         "A split waits for long scripts, and for unfinished writes across shards. To give it up, run"
                                 + " 'varve shards cancel " + job.number() + "'.";
+                    case String kind
+                    when kind.equals("merge")
+                            && List.of("copy", "flush", "write").contains(job.step()) ->
+                        (job.step().equals("copy")
+                                        ? slow
+                                        : "A merge waits for long scripts, and for unfinished writes across shards.")
+                                + " To give up the merge, run 'varve shards cancel " + job.number() + "'.";
                     case "move" -> slow + " To give up the move, run 'varve shards cancel " + job.number() + "'.";
                     case "refill" ->
                         slow + " To use another node, run 'varve shards move " + job.shard() + " --from " + job.to()

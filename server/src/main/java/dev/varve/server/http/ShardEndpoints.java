@@ -16,6 +16,7 @@ import static dev.varve.protocol.QueryParameters.REST;
 import static dev.varve.protocol.QueryParameters.SHARD;
 import static dev.varve.protocol.QueryParameters.TIMEOUT;
 import static dev.varve.protocol.QueryParameters.TO;
+import static dev.varve.protocol.QueryParameters.WITH;
 
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
@@ -44,6 +45,7 @@ final class ShardEndpoints {
             Endpoint.task(Routes.SHARDS_ENABLE, "POST", ShardEndpoints::enable)
                     .only(REPLICAS, CONFIRM, PAUSED, TIMEOUT),
             Endpoint.task(Routes.SHARDS_SPLIT, "POST", ShardEndpoints::split).only(KEY, KEY64, SHARD, TIMEOUT),
+            Endpoint.task(Routes.SHARDS_MERGE, "POST", ShardEndpoints::merge).only(SHARD, WITH, TIMEOUT),
             Endpoint.task(Routes.SHARDS_MOVE, "POST", ShardEndpoints::move).only(SHARD, FROM, TO, TIMEOUT),
             Endpoint.task(Routes.SHARDS_CANCEL, "POST", ShardEndpoints::cancel).only(JOB, TIMEOUT),
             Endpoint.task(Routes.SHARDS_BALANCER, "POST", ShardEndpoints::balancer)
@@ -74,7 +76,7 @@ final class ShardEndpoints {
         ReportAnswer.send(
                 connection,
                 request,
-                LIST_BYTES + SHARD_BYTES * shards.count() + PREFIX_BYTES * shards.keptCount(),
+                LIST_BYTES + SHARD_BYTES * (shards.count() + shards.retiredCount()) + PREFIX_BYTES * shards.keptCount(),
                 () -> shards.list(request.caller()).thenApply(status -> AnswerWriter.utf8(status.toJson())));
     }
 
@@ -92,6 +94,12 @@ final class ShardEndpoints {
         String text = parameters.optionalText(SHARD);
         Integer shard = text == null ? null : number(SHARD, text);
         return job((shards, request) -> shards.split(request.caller(), key, shard, request.deadlineNanos()));
+    }
+
+    private static Endpoint.Handler merge(Parameters parameters) {
+        int shard = number(SHARD, parameters.text(SHARD));
+        int other = number(WITH, parameters.text(WITH));
+        return job((shards, request) -> shards.merge(request.caller(), shard, other, request.deadlineNanos()));
     }
 
     private static Endpoint.Handler move(Parameters parameters) {

@@ -1,6 +1,7 @@
 package dev.varve.server.metrics;
 
 import dev.varve.commands.ShardLeader;
+import dev.varve.commands.shards.Intake;
 import dev.varve.commands.shards.PreparedKeys;
 import dev.varve.protocol.TopLoad;
 import dev.varve.replication.members.ClusterView;
@@ -41,6 +42,7 @@ final class ShardMetrics {
                         jobs(
                                 shards.map().catalogue().runningJobs(),
                                 shards.environment().wallClock().instant()),
+                        merges(shards),
                         load(load, shards.map()))
                 .flatMap(List::stream)
                 .toList();
@@ -110,7 +112,7 @@ final class ShardMetrics {
                 .filter(report -> report.state() == ReplicaReport.State.RUNNING)
                 .map(report -> report.shard() + " " + report.member())
                 .collect(Collectors.toSet());
-        long missing = catalogue.listed().stream()
+        long missing = catalogue.rows().stream()
                 .filter(shard -> shard.voters().stream()
                         .anyMatch(voter -> MessageIds.node(voter).equals(view.node())
                                 && !running.contains(shard.id() + " " + voter)))
@@ -133,13 +135,38 @@ final class ShardMetrics {
 
     private static List<MetricSnapshot> jobs(List<Job> running, Instant now) {
         return List.of(
-                Snapshots.gauge("varve_shard_jobs", "Splits and moves that run in the cluster.", running.size()),
+                Snapshots.gauge(
+                        "varve_shard_jobs", "Splits, merges and moves that run in the cluster.", running.size()),
                 Snapshots.gauge(
                         "varve_shard_job_age_seconds",
-                        "Age of the oldest split or move that runs; 0 if there is none.",
+                        "Age of the oldest split, merge or move that runs; 0 if there is none.",
                         longestSeconds(running.stream()
                                 .map(job -> Duration.between(
                                         Instant.EPOCH.plus(job.startedMicros(), ChronoUnit.MICROS), now)))));
+    }
+
+    private static List<MetricSnapshot> merges(Shards shards) {
+        Catalogue catalogue = shards.map().catalogue();
+        return List.of(
+                Snapshots.gauge(
+                        "varve_shard_merges",
+                        "Merges of shards that run in the cluster.",
+                        catalogue.runningJobs().stream()
+                                .filter(job -> job.kind() == Job.Kind.MERGE)
+                                .count()),
+                Snapshots.gauge(
+                        "varve_shard_merge_copied_bytes",
+                        "Bytes that the running merges have copied into the shards that this node leads.",
+                        shards.host().replicas().stream()
+                                .filter(replica -> replica.leadingTerm() != 0)
+                                .flatMap(replica ->
+                                        Stream.ofNullable(replica.shardView().intake()))
+                                .mapToLong(Intake::copiedBytes)
+                                .sum()),
+                Snapshots.gauge(
+                        "varve_shards_retired",
+                        "Shards that a merge has retired, and that are not deleted yet.",
+                        catalogue.retired().size()));
     }
 
     /** Only the busiest shard has a series, so their number does not grow with the shards. */

@@ -32,6 +32,7 @@ class ShardChecksTest {
             .map(name -> new Node(name, true, 9, 64, 9 * GIB))
             .toList());
     private final List<TopLoad.Window> load = new ArrayList<>();
+    private final List<ShardStatus.Retired> retired = new ArrayList<>();
     private ShardStatus.@Nullable Balancer balancer;
 
     /** Adds the next shard, with replicas such as {@code a:leader}. One without a state follows. */
@@ -57,7 +58,7 @@ class ShardChecksTest {
     }
 
     private List<Finding> findings() {
-        return ShardChecks.check(new ShardStatus(3, shards, List.of(), jobs, nodes, balancer), load, NOW);
+        return ShardChecks.check(new ShardStatus(3, shards, List.of(), jobs, nodes, balancer, retired), load, NOW);
     }
 
     private List<String> found() {
@@ -67,6 +68,41 @@ class ShardChecksTest {
     private String text() {
         assertThat(found()).hasSize(1);
         return findings().getFirst().message() + " " + findings().getFirst().remedy();
+    }
+
+    private void merge(String step, Duration age) {
+        Instant time = NOW.minus(age);
+        Instant ended = step.equals(ShardJob.DONE) ? time : null;
+        jobs.clear();
+        jobs.add(
+                new ShardJob(7, "merge", step, 1, 3, null, null, null, time, ended, GIB, 4 * GIB, null, null, null, 2));
+    }
+
+    @Test
+    void aLongMergeShowsItsProgressAndItsPartnerIsNoNewShard() {
+        shard("a:leader", "b", "c");
+        shard("a:leader", "b", "c");
+        merge("copy", Duration.ofMinutes(2));
+        assertThat(text()).contains("Job 7 (merge of shard 1)", "from shard 2", "varve shards cancel 7");
+
+        shards.removeLast();
+        shard("a", "b", "c");
+        merge("write", Duration.ZERO);
+        assertThat(text()).contains("Shard 2 has no leader");
+    }
+
+    @Test
+    void aRetiredShardIsAFindingOnlyIfItStays() {
+        shard("a:leader", "b", "c");
+        retired.add(new ShardStatus.Retired(shards.removeLast(), 3, "a backup needs it"));
+        merge("done", Duration.ofMinutes(9));
+        assertThat(found()).isEmpty();
+        merge("done", Duration.ofMinutes(11));
+        assertThat(text()).contains("Shard 1 is retired", "a backup needs it");
+
+        shard("a:silent", "b:silent", "c");
+        retired.set(0, new ShardStatus.Retired(shards.removeLast(), 3, null));
+        assertThat(text()).contains("without a leader", "varve shards recover 1 --empty");
     }
 
     @Test

@@ -132,6 +132,7 @@ class EndpointsTest {
                         entry("HEAD /v1/shards", Permission.MONITOR),
                         entry("POST /v1/shards/enable", Permission.ADMIN),
                         entry("POST /v1/shards/split", Permission.ADMIN),
+                        entry("POST /v1/shards/merge", Permission.ADMIN),
                         entry("POST /v1/shards/move", Permission.ADMIN),
                         entry("POST /v1/shards/recover", Permission.ADMIN),
                         entry("POST /v1/shards/cancel", Permission.ADMIN),

@@ -44,6 +44,11 @@ public final class ShardControl {
         return shards.map().shards().size();
     }
 
+    /** Returns how many shards are retired, and not deleted yet. */
+    public int retiredCount() {
+        return shards.map().catalogue().retired().size();
+    }
+
     /** Returns how many prefixes are kept. */
     public int keptCount() {
         return shards.map().catalogue().keptPrefixes().size();
@@ -89,6 +94,16 @@ public final class ShardControl {
         return job(caller, "shards-split", target, begun);
     }
 
+    /** Merges two neighbours. */
+    public CompletableFuture<ShardJob> merge(Caller caller, int shard, int other, long deadlineNanos) {
+        caller.require(Permission.ADMIN);
+        return job(
+                caller,
+                "shards-merge",
+                "shards " + shard + " and " + other,
+                shards.admin().merge(shard, other, caller.sender(), deadlineNanos));
+    }
+
     /**
      * Moves the replica of a shard.
      *
@@ -105,7 +120,7 @@ public final class ShardControl {
                 shards.admin().move(shard, from, to, caller.sender(), deadlineNanos));
     }
 
-    /** Begins to cancel a move or a split. */
+    /** Begins to cancel a move, a split or a merge. */
     public CompletableFuture<ShardJob> cancel(Caller caller, long job, long deadlineNanos) {
         caller.require(Permission.ADMIN);
         return job(caller, "shards-cancel", "job " + job, shards.admin().cancel(job, caller.sender(), deadlineNanos));
@@ -214,7 +229,11 @@ public final class ShardControl {
                         .map(each -> of(each.job(), each.doneBytes(), each.totalBytes(), each.waiting()))
                         .toList(),
                 list.nodes().stream().map(ShardControl::of).toList(),
-                list.replicas() == 0 ? null : of(list.balancing(), list.balancer()));
+                list.replicas() == 0 ? null : of(list.balancing(), list.balancer()),
+                list.retired().stream()
+                        .map(old ->
+                                new ShardStatus.Retired(of(old.shard()), old.mergedInto(), unlessEmpty(old.waiting())))
+                        .toList());
     }
 
     private static ShardStatus.Node of(ShardList.Node node) {
@@ -267,7 +286,8 @@ public final class ShardControl {
                                 replica.sizeBytes(),
                                 replica.lag(),
                                 unlessEmpty(replica.trouble())))
-                        .toList());
+                        .toList(),
+                shard.pinned());
     }
 
     private static ShardJob of(Job job, long doneBytes, long totalBytes, String waiting) {
@@ -285,7 +305,9 @@ public final class ShardControl {
                 doneBytes,
                 totalBytes,
                 note(job, waiting),
-                unlessEmpty(job.rule()));
+                unlessEmpty(job.rule()),
+                unlessEmpty(job.reason()),
+                job.partner() == 0 ? null : job.partner());
     }
 
     private static @Nullable String note(Job job, String waiting) {

@@ -292,9 +292,10 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
                 .about(String.valueOf(job.child() == 0 ? job.shard() : job.child()), "job " + job.number())
                 .warningIf(
                         cancelled || job.kind() == Job.Kind.REFILL || job.rule().equals(Rule.REPLACE.label()));
+        String reason = job.reason().isEmpty() ? "" : ": " + job.reason();
         (job.user().isEmpty() ? draft : draft.by(job.user()))
                 .record("The job to " + job.describe()
-                        + (job.rule().isEmpty() ? "" : " (by the balancer's rule '" + job.rule() + "')")
+                        + (job.rule().isEmpty() ? "" : " (by the balancer's rule '" + job.rule() + "'" + reason + ")")
                         + (cancelled ? " was cancelled, because " + job.note() + "." : " is done."));
     }
 

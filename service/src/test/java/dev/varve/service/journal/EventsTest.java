@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Sender;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.MergePlan;
 import dev.varve.protocol.Event;
 import dev.varve.redis.Database;
 import dev.varve.replication.members.NodeObserver.Predecessor;
@@ -38,11 +40,33 @@ class EventsTest {
         a.ended(new Job(1, 1, Job.Kind.SPLIT, Job.Step.DONE, 1, 2, key, List.of(), null, null, "ann", 1, 2, ""));
         now = now.plusSeconds(1);
         a.ended(new Job(2, 0, Job.Kind.MOVE, Job.Step.CANCELLED, 1, 0, null, List.of(), "c:7", "d", "", 1, 2, "why"));
+        now = now.plusSeconds(1);
+        MergePlan plan = new MergePlan(3, 5, 1, new Descriptor(2, 1, KeyRange.atLeast(key), 1, List.of()), 0);
+        a.ended(new Job(
+                3,
+                0,
+                Job.Kind.MERGE,
+                Job.Step.DONE,
+                4,
+                5,
+                key,
+                List.of(),
+                null,
+                null,
+                "",
+                1,
+                2,
+                "",
+                "merge",
+                "both are small",
+                plan));
 
         assertThat(series(a, "shard").events())
                 .map(event -> event.action() + " " + event.user() + " " + event.warning() + ": " + event.message())
                 .containsExactlyInAnyOrder(
                         "split ann false: The job to split shard 2 off shard 1 is done.",
+                        "merge null false: The job to merge the shards 2 and 4 into shard 5 (by the balancer's rule 'merge':"
+                                + " both are small) is done.",
                         "cancel null true: The job to move shard 1 from c to d was cancelled, because why.");
     }
 

@@ -89,7 +89,7 @@ final class JobRequests {
             RequestCheck.checkBasics(
                     request.wish(), keeper.catalogue(), jobs.survey().members());
         }
-        return Tasks.future(done -> host.members().checkLevel(Catalogue.LEVEL, done));
+        return Tasks.future(done -> host.members().checkLevel(request.wish().level(), done));
     }
 
     /** Completes when this node has applied all that the root has committed. */

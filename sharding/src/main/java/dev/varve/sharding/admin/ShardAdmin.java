@@ -83,7 +83,7 @@ public final class ShardAdmin {
         return request(new Wish.Drain(node, isDrained), sender, deadlineNanos).thenAccept(_ -> {});
     }
 
-    /** Splits the shard that has a key. The new shard begins with that key. */
+    /** Splits the shard that has a key, and pins that boundary. If a shard begins there, the job is done at once. */
     public CompletableFuture<Job> splitAt(byte[] key, Sender sender, long deadlineNanos) {
         return job(new Wish.SplitAt(key), sender, deadlineNanos);
     }
@@ -91,6 +91,11 @@ public final class ShardAdmin {
     /** Splits a shard near the middle of its bytes, outside kept prefixes. */
     public CompletableFuture<Job> split(int shard, Sender sender, long deadlineNanos) {
         return job(new Wish.Split(shard), sender, deadlineNanos);
+    }
+
+    /** Merges two neighbours into a new shard. An accepted request raises the cluster to level 9. */
+    public CompletableFuture<Job> merge(int one, int other, Sender sender, long deadlineNanos) {
+        return job(new Wish.Merge(one, other), sender, deadlineNanos);
     }
 
     /**
@@ -104,7 +109,7 @@ public final class ShardAdmin {
         return job(new Wish.Move(shard, from, to), sender, deadlineNanos);
     }
 
-    /** Begins to cancel a move or a split. The job is done instead if it has changed its shard already. */
+    /** Begins to cancel a move, split or merge. The job is done instead if it has changed its shard already. */
     public CompletableFuture<Job> cancel(long job, Sender sender, long deadlineNanos) {
         return job(new Wish.Cancel(job), sender, deadlineNanos);
     }

@@ -16,7 +16,7 @@ public record ClusterPicture(
         Catalogue.Balancing settings, int replicas, List<Node> nodes, Root root, List<Shard> shards) {
 
     /** A shard is split before it exceeds this fraction (1/8) of the smallest disk. */
-    private static final int DISK_PARTS = 8;
+    public static final int DISK_PARTS = 8;
 
     /** A shard is empty below this fraction of the size of a full one. */
     static final int EMPTY_PARTS = 1024;

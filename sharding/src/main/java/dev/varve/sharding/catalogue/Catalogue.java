@@ -178,14 +178,31 @@ public final class Catalogue implements ShardPlaces {
     }
 
     /**
-     * Returns the changes by which some ids become gone. They need {@link #MERGE_LEVEL}. They replace the whole row of
-     * gone ids, so they must be written before any other change of it.
+     * Returns the changes by which some ids become gone. They need {@link #MERGE_LEVEL}, and are written through
+     * {@link #keepingGone}.
      */
     public List<Change> markingGone(Collection<Integer> shards) {
         List<Change> changes = new ArrayList<>();
         shards.stream().filter(listed::containsKey).forEach(shard -> changes.add(new Unlisted(shard)));
         changes.add(new Gone(gone.with(shards)));
         return changes;
+    }
+
+    /** Corrects changes that were decided on an earlier catalogue, so that no id comes back once it is gone. */
+    public List<Change> keepingGone(List<? extends Change> changes) {
+        List<Change> corrected = new ArrayList<>();
+        GoneShards all = gone;
+        for (Change change : changes) {
+            if (change instanceof Gone more) {
+                all = all.with(more.ids);
+            } else if (!(change instanceof Listed row && gone.contains(row.id()))) {
+                corrected.add(change);
+            }
+        }
+        if (!all.equals(gone)) {
+            corrected.add(new Gone(all));
+        }
+        return corrected;
     }
 
     /**

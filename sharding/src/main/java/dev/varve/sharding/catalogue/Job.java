@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * @param number counts the jobs of the cluster, from 1
  * @param request identifies the operator's request, so that its repetition finds this job; 0 if there was none
  * @param shard the shard that is split or moved, or the target of a merge; 0 when shards are enabled
- * @param child the new shard of a split or merge; 0 in a move
+ * @param child the new shard of a split or merge; 0 in a move, and in a split that only pins a boundary
  * @param key the boundary that a split makes, or a merge removes; otherwise null
  * @param nodes the nodes that link the child
  * @param source the member that a move takes out of the group, such as {@code a:17}; null if it only adds one
@@ -213,7 +213,8 @@ public record Job(
     public String describe() {
         return switch (kind) {
             case ENABLE -> "enable shards";
-            case SPLIT -> "split shard " + child + " off shard " + shard;
+            case SPLIT ->
+                child == 0 ? "pin the first key of shard " + shard : "split shard " + child + " off shard " + shard;
             case MERGE ->
                 "merge the shards " + Math.min(shard, partner()) + " and " + Math.max(shard, partner()) + " into shard "
                         + child;

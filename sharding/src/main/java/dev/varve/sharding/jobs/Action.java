@@ -2,6 +2,7 @@ package dev.varve.sharding.jobs;
 
 import dev.varve.sharding.catalogue.Catalogue;
 import java.util.List;
+import java.util.function.Function;
 
 /** The next action of the root's leader for a shard. */
 sealed interface Action {
@@ -27,4 +28,7 @@ sealed interface Action {
             this(List.of(order), then, false);
         }
     }
+
+    /** Sends an order like {@link Send}. Its answer chooses what follows. */
+    record Ask(Order order, Function<byte[], Action> then) implements Action {}
 }

@@ -59,7 +59,7 @@ final class JobSteps {
     // ---- Splits ----
 
     /** The flush only shortens the halt at the split, so no failure holds up the job. */
-    private static Action flush(Job job, Picture picture) {
+    static Action flush(Job job, Picture picture) {
         List<Order> orders = picture.replicas(job.shard()).stream()
                 .filter(NodeReport.Replica::runs)
                 .<Order>map(replica -> new Order.Flush(replica.node(), job.shard()))
@@ -87,8 +87,12 @@ final class JobSteps {
         } else if (parent == null || descriptor(parent).children().stream().noneMatch(c -> c.id() == job.child())) {
             return leaderless(job.shard());
         }
-        return job.kind() == Job.Kind.ENABLE
-                ? new Action.Write(listed(child), job.at(Step.MEMBERS))
+        byte[] key = job.key();
+        if (job.kind() == Job.Kind.ENABLE) {
+            return new Action.Write(listed(child), job.at(Step.MEMBERS));
+        }
+        return key != null && job.request() != 0 // A split by hand.
+                ? new Action.Write(listed(parent), listed(child), new Catalogue.Pinned(key, true), job.at(Step.TRIM))
                 : new Action.Write(listed(parent), listed(child), job.at(Step.TRIM));
     }
 
@@ -115,9 +119,10 @@ final class JobSteps {
         return setVoters(leader, wanted, picture, job.at(Step.TRIM));
     }
 
+    /** The partners of a merge keep their keys until they are deleted. */
     private static Action trim(Job job, Picture picture) {
         List<Order> orders = new ArrayList<>();
-        for (int shard : List.of(job.shard(), job.child())) {
+        for (int shard : job.kind() == Job.Kind.MERGE ? List.of(job.child()) : List.of(job.shard(), job.child())) {
             NodeReport.Replica leader = picture.leader(shard);
             if (leader == null) {
                 return leaderless(shard);

@@ -88,6 +88,9 @@ final class Lookout {
     private void lookAtShards(ShardList list, boolean inCharge, long nowNanos) {
         Map<Outage, List<Integer>> begun = new LinkedHashMap<>();
         Map<Long, List<Integer>> ended = new LinkedHashMap<>();
+        Set<Integer> present = list.shards().stream().map(ShardList.Shard::id).collect(Collectors.toSet());
+        sinceNanos.keySet().retainAll(present); // A retired shard has no keys that could be out of service.
+        reported.retainAll(present);
         for (ShardList.Shard shard : list.shards()) {
             if (shard.leader() == null) {
                 long since = sinceNanos.computeIfAbsent(shard.id(), _ -> nowNanos);

@@ -1,6 +1,7 @@
 package dev.varve.sharding.jobs;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Intake;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
@@ -20,7 +21,8 @@ import org.jspecify.annotations.Nullable;
  * @param splitLimit the most replicas that splits may give it
  * @param roomBytes the free space of its disk, beside the log of one more replica
  * @param replicas by the id of the shard, with the root
- * @param waits what each job waits for, by its number. Only the root's leader knows that
+ * @param waits what each job waits for, by its number, and each {@linkplain Retirements#waitKey retired shard}. Only
+ *     the root's leader knows that
  * @param ownBytes the size of the own keys of the shards that it leads, as far as it has measured them
  */
 record NodeReport(
@@ -47,9 +49,23 @@ record NodeReport(
      * @param descriptor null while the replica has no data, is not open, or cannot read it
      * @param leads true if it leads in its term, and has committed an entry of that term
      * @param halted true if it has applied a split, and has yet to link the child
+     * @param intake the row of the last merge in which it or an ancestor was the target, open or closed; or null
      */
     record Replica(
-            String node, ReplicaReport report, @Nullable Descriptor descriptor, boolean leads, boolean halted) {
+            String node,
+            ReplicaReport report,
+            @Nullable Descriptor descriptor,
+            boolean leads,
+            boolean halted,
+            @Nullable Intake intake) {
+
+        Replica(String node, ReplicaReport report, @Nullable Descriptor descriptor, boolean leads, boolean halted) {
+            this(node, report, descriptor, leads, halted, null);
+        }
+
+        private Replica with(Intake row) {
+            return new Replica(node, report, descriptor, leads, halted, row);
+        }
 
         String member() {
             return report.member();
@@ -97,6 +113,12 @@ record NodeReport(
         waits.forEach((job, why) -> out.i64(job).text(why));
         out.i32(ownBytes.size());
         ownBytes.forEach((shard, bytes) -> out.i32(shard).i64(bytes));
+        Map<Integer, Intake> intakes = new TreeMap<>();
+        replicas.forEach((shard, replica) -> intakes.compute(shard, (_, _) -> replica.intake));
+        if (!intakes.isEmpty()) { // Only from level 9 on.
+            out.i32(intakes.size());
+            intakes.forEach((shard, intake) -> out.i32(shard).longBytes(intake.encode()));
+        }
         return out.bytes();
     }
 
@@ -122,6 +144,11 @@ record NodeReport(
         }
         for (int left = in.i32(); left > 0; left--) {
             decoded.ownBytes.put(in.i32(), in.i64());
+        }
+        for (int left = in.i32Or(0); left > 0; left--) {
+            int shard = in.i32();
+            Intake intake = Intake.decode(in.longBytes());
+            decoded.replicas.computeIfPresent(shard, (_, replica) -> replica.with(intake));
         }
         return decoded;
     }

@@ -1,5 +1,6 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.commands.shards.MergePlan;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
@@ -58,7 +59,7 @@ public sealed interface Order {
     /** Asks a node to create a replica, unless it has one, and to fetch its data from another node. */
     record Create(String node, int shard, String from) implements Order {}
 
-    /** Asks a node to delete its replica, if that is this member. */
+    /** Asks a node to delete its replica, if that is this member, or if the shard is gone. */
     record Delete(String node, int shard, String member) implements Order {}
 
     /** Asks the leader to begin a transfer of its leadership. */
@@ -66,6 +67,30 @@ public sealed interface Order {
 
     /** Asks a node to make this member the only voter of a higher epoch, under a new id. The root takes it too. */
     record Recover(String node, int shard, int epoch, String member, String newMember) implements Order {}
+
+    /** An order for the leader of a merge's target. The answer has a {@link dev.varve.commands.shards.MergeStatus}. */
+    record Merge(String node, int shard, Verb verb, MergePlan plan) implements Order {
+
+        /** The methods of {@link dev.varve.commands.shards.MergeOrders}. Messages have these names. */
+        public enum Verb {
+            OPEN,
+            COMMIT,
+            CANCEL
+        }
+    }
+
+    /** Asks a replica of a merged shard for the revision of its merge. The answer has that number. */
+    record MergeRevision(String node, int shard) implements Order {}
+
+    /** Asks the leader of a frozen source to finish a merge that is known to be committed. */
+    record FinishMerge(String node, int shard, int merged, long revision) implements Order {}
+
+    /**
+     * Asks a replica of a retired shard to confirm that no backup needs it.
+     *
+     * @param leads true if it must also confirm, as the leader, that no other shard needs its rows
+     */
+    record Release(String node, int shard, boolean leads) implements Order {}
 
     /** Returns the message that carries this order. */
     default Rpc<Order, byte[]> message() {
@@ -91,6 +116,10 @@ public sealed interface Order {
                     case Delete order -> out.u8(7).text(order.member);
                     case Transfer order -> out.u8(8).text(order.to);
                     case ConfirmUnsplit order -> out.u8(9).i64(order.version);
+                    case Merge order -> out.u8(10).text(order.verb.name()).longBytes(order.plan.encode());
+                    case MergeRevision _ -> out.u8(11);
+                    case FinishMerge order -> out.u8(12).i32(order.merged).i64(order.revision);
+                    case Release order -> out.u8(13).u8(order.leads ? 1 : 0);
                 })
                 .bytes();
     }
@@ -117,6 +146,10 @@ public sealed interface Order {
             case 7 -> new Delete(node, shard, in.text());
             case 8 -> new Transfer(node, shard, in.text());
             case 9 -> new ConfirmUnsplit(node, shard, in.i64());
+            case 10 -> new Merge(node, shard, Merge.Verb.valueOf(in.text()), MergePlan.decode(in.longBytes()));
+            case 11 -> new MergeRevision(node, shard);
+            case 12 -> new FinishMerge(node, shard, in.i32(), in.i64());
+            case 13 -> new Release(node, shard, in.u8() != 0);
             case 20 -> new Recover(node, shard, in.i32(), in.text(), in.text());
             default -> throw new IllegalArgumentException("unknown kind of order: " + kind);
         };

@@ -54,6 +54,14 @@ final class OrderHandler {
             case Order.SetVoters change -> setVoters(change);
             case Order.Create create -> ended(done -> host.create(shard, create.from(), done));
             case Order.Delete delete -> ended(done -> host.delete(shard, delete.member(), done));
+            case Order.Merge merge ->
+                MergeOrderHandler.merge(merge, leader(shard).merges(), () -> members(shard));
+            case Order.MergeRevision _ -> CompletableFuture.completedFuture(MergeOrderHandler.revision(replica(shard)));
+            case Order.FinishMerge finish ->
+                MergeOrderHandler.finish(finish, leader(shard).merges());
+            case Order.Release release ->
+                MergeOrderHandler.release(
+                        release, replica(shard), () -> leader(shard).merges());
             case Order.Transfer transfer ->
                 ended(done ->
                         done.accept(replica(shard).transferLeadership(transfer.to(), "the balancer asked for it")));
@@ -83,14 +91,7 @@ final class OrderHandler {
 
     private CompletableFuture<byte[]> split(Order.Split order) {
         ShardLeader leader = leader(order.shard());
-        // The row of the job holds later joins. One that has begun before must end first.
-        boolean admits = order.shard() == Descriptor.ROOT && host.members().admitsNode();
-        ReplicaReport report = host.report(order.shard());
-        if (admits || report == null || report.joint()) {
-            throw new StoreException(Kind.OVERLOADED, "the members of the group are changing");
-        }
-        List<String> members = Stream.concat(report.voters().stream(), report.learners().stream())
-                .toList();
+        List<String> members = members(order.shard());
         // The term is read before the catalogue. So a later leader has the cancellation that an earlier one confirmed.
         ShardReplica replica = replica(order.shard());
         long term = replica.leadingTerm();
@@ -98,6 +99,18 @@ final class OrderHandler {
         return current(Survey.root(host))
                 .thenCompose(_ -> written(
                         done -> leader.split(order.version(), order.key(), order.child(), members, isWanted, done)));
+    }
+
+    /** Returns the members of a group, which become those of its child. */
+    private List<String> members(int shard) {
+        // The row of the job holds later joins. One that has begun before must end first.
+        boolean admits = shard == Descriptor.ROOT && host.members().admitsNode();
+        ReplicaReport report = host.report(shard);
+        if (admits || report == null || report.joint()) {
+            throw new StoreException(Kind.OVERLOADED, "the members of the group are changing");
+        }
+        return Stream.concat(report.voters().stream(), report.learners().stream())
+                .toList();
     }
 
     private boolean isAtWrite(Order.Split order) {

@@ -73,6 +73,8 @@ final class OwnSizes {
     synchronized Map<Integer, Long> of(Collection<NodeReport.Replica> replicas, Catalogue.Balancing settings) {
         Map<Integer, NodeReport.Replica> led = replicas.stream()
                 .filter(replica -> replica.leads() && replica.report().shard() != Descriptor.ROOT)
+                .filter(replica ->
+                        replica.descriptor() == null || !replica.descriptor().isRetired())
                 .collect(Collectors.toMap(replica -> replica.report().shard(), replica -> replica));
         sizes.entrySet().removeIf(known -> {
             NodeReport.Replica replica = led.get(known.getKey());

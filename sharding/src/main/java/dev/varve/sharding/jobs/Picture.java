@@ -1,6 +1,8 @@
 package dev.varve.sharding.jobs;
 
+import dev.varve.commands.shards.Intake;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.sharding.catalogue.Job;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
@@ -43,6 +45,37 @@ record Picture(List<String> nodes, Map<String, NodeReport> reports, long nowMicr
                 .filter(replica -> replica.leads() && replica.descriptor() != null)
                 .max(Comparator.comparingLong(replica -> replica.report().term()))
                 .orElse(null);
+    }
+
+    /** Returns the size of a shard's own keys, or -1 unless its leader has measured that. */
+    long ownBytes(int shard) {
+        NodeReport.Replica leader = leader(shard);
+        NodeReport report = leader == null ? null : reports.get(leader.node());
+        return report == null ? -1 : report.ownBytes().getOrDefault(shard, -1L);
+    }
+
+    /** Returns the {@link #ownBytes}, or else the size of the leader's store; 0 without a leader. */
+    long dataBytes(int shard) {
+        NodeReport.Replica leader = leader(shard);
+        long own = ownBytes(shard);
+        return own >= 0 || leader == null
+                ? Math.max(0, own)
+                : Math.min(leader.report().liveBytes(), leader.report().sizeBytes());
+    }
+
+    /** Returns how much the target of a merge has copied, as far as its leader reports that. */
+    long copiedBytes(Job merge) {
+        NodeReport.Replica leader = leader(merge.shard());
+        Intake intake = leader == null ? null : leader.intake();
+        return intake == null || intake.plan().job() != merge.number() ? 0 : intake.copiedBytes();
+    }
+
+    /** Returns the groups of which some node reports a replica, with the root. */
+    List<Integer> groups() {
+        return reports.values().stream()
+                .flatMap(report -> report.replicas().keySet().stream())
+                .distinct()
+                .toList();
     }
 
     /** Returns whether a member of a shard runs. */

@@ -24,6 +24,12 @@ public record Request(long id, boolean repeated, Sender sender, Wish wish) {
 
     @SuppressWarnings("ArrayRecordComponent") // Never compared.
     public sealed interface Wish {
+
+        /** Returns the level that all nodes must be able to read before one of them gets the request. */
+        default int level() {
+            return this instanceof Merge ? Catalogue.MERGE_LEVEL : Catalogue.LEVEL;
+        }
+
         /** Enables shards, with a balancer that runs or is paused. */
         record Enable(int replicas, boolean paused) implements Wish {
             Enable(int replicas) {
@@ -39,11 +45,14 @@ public record Request(long id, boolean repeated, Sender sender, Wish wish) {
         /** Splits a shard at a key that its leader chooses. */
         record Split(int shard) implements Wish {}
 
+        /** Merges two neighbours, in either order. */
+        record Merge(int one, int other) implements Wish {}
+
         record Balance(BalancerChange change) implements Wish {}
 
         record Drain(String node, boolean isDrained) implements Wish {}
 
-        /** Cancels a move or a split. */
+        /** Cancels a move, a split or a merge. */
         record Cancel(long job) implements Wish {}
 
         record Move(
@@ -71,6 +80,7 @@ public record Request(long id, boolean repeated, Sender sender, Wish wish) {
                     case Wish.Split split -> out.u8(3).i32(split.shard());
                     case Wish.Balance balance -> balance.change().write(out.u8(6));
                     case Wish.Drain drain -> out.u8(7).text(drain.node()).u8(drain.isDrained() ? 1 : 0);
+                    case Wish.Merge merge -> out.u8(8).i32(merge.one()).i32(merge.other());
                     case Wish.Cancel cancel -> out.u8(19).i64(cancel.job());
                     case Wish.Move move ->
                         out.u8(4).i32(move.shard()).optionalText(move.from()).optionalText(move.to());
@@ -94,6 +104,7 @@ public record Request(long id, boolean repeated, Sender sender, Wish wish) {
             case 5 -> new Wish.Keep(in.longBytes(), in.u8() != 0);
             case 6 -> new Wish.Balance(BalancerChange.read(in));
             case 7 -> new Wish.Drain(in.text(), in.u8() != 0);
+            case 8 -> new Wish.Merge(in.i32(), in.i32());
             case 19 -> new Wish.Cancel(in.i64());
             case 20 -> new Wish.Recover(CatalogueRows.readListed(in));
             default -> throw new IllegalArgumentException("unknown kind of request: " + kind);

@@ -4,6 +4,8 @@ import static dev.varve.commands.CommandRights.shown;
 
 import dev.varve.commands.Sender;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Merge;
+import dev.varve.commands.shards.MergePlan;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.sharding.balance.Plan;
 import dev.varve.sharding.catalogue.Catalogue;
@@ -62,6 +64,8 @@ public final class RequestCheck {
             case Wish.Enable(int replicas, boolean paused) -> enable(replicas, paused);
             case Wish.Recover(Catalogue.Listed row) -> RecoveryCheck.changes(row, catalogue, picture);
             case Wish.SplitAt(byte[] key) -> splitAt(key);
+            case Wish.Merge(int one, int other) ->
+                List.of(new MergeCheck(this, catalogue, picture).job(one, other, planned == null));
             case Wish.Balance(BalancerChange change) -> List.of(change.appliedTo(catalogue.balancing()));
             case Wish.Drain(String node, boolean isDrained) -> List.of(drain(node, isDrained));
             case Wish.Cancel(long job) -> List.of(cancel(job));
@@ -74,7 +78,7 @@ public final class RequestCheck {
     /** Returns the order that chooses the key, if a shard can be split. */
     Order chooseKey(int shard) {
         checkBasics(request.wish(), catalogue, picture.nodes());
-        NodeReport.Replica leader = splittable(listed(shard));
+        NodeReport.Replica leader = splittable(serving(shard));
         return new Order.ChooseKey(
                 leader.node(),
                 shard,
@@ -139,7 +143,9 @@ public final class RequestCheck {
         if (shard == null) {
             requireNoJob(Descriptor.ROOT);
             throw later("the catalogue does not list the shard of this key yet");
-        } else if (Arrays.equals(key, Descriptor.start(shard.descriptor().range()))) {
+        }
+        boolean exists = Arrays.equals(key, Descriptor.start(shard.descriptor().range()));
+        if (exists && (planned != null || key.length == 0 || catalogue.isPinned(key))) {
             throw invalid(
                     "shard " + shard.id() + " begins at \"" + shown(key) + "\" already",
                     "Choose a key inside a shard; 'varve shards list' shows their ranges");
@@ -151,7 +157,20 @@ public final class RequestCheck {
                         "Split at the prefix itself or outside it, or run 'varve shards keep --stop' for it");
             }
         }
-        return List.of(split(Job.Kind.SPLIT, shard.id(), key, splittable(shard).memberNodes()));
+        return exists
+                ? pin(shard.id(), key)
+                : List.of(
+                        split(Job.Kind.SPLIT, shard.id(), key, splittable(shard).memberNodes()));
+    }
+
+    /** The job is done at once. It tells the operator and the events what has happened. */
+    private List<Catalogue.Change> pin(int shard, byte[] boundary) {
+        Job running = catalogue.jobOf(shard);
+        if (running != null && running.kind() == Job.Kind.MERGE) {
+            requireNoJob(shard);
+        }
+        Job job = job(Job.Kind.SPLIT, Job.Step.DONE, shard, 0, boundary, List.of(), null, null, null);
+        return List.of(new Catalogue.Pinned(boundary, true), job.done(picture.nowMicros()));
     }
 
     /** Returns the leader of a shard that can be split now. */
@@ -195,7 +214,7 @@ public final class RequestCheck {
     }
 
     private Job split(Job.Kind kind, int shard, byte @Nullable [] key, List<String> nodes) {
-        return job(kind, Job.Step.FLUSH, shard, catalogue.nextShardId(), key, nodes, null, null);
+        return job(kind, Job.Step.FLUSH, shard, catalogue.nextShardId(), key, nodes, null, null, null);
     }
 
     // ---- Moves ----
@@ -231,8 +250,8 @@ public final class RequestCheck {
         if (others.stream().filter(member -> picture.runs(id, member)).count() + added <= (others.size() + added) / 2) {
             throw later("too few of the other replicas of shard " + id + " run");
         }
-        changes.add(
-                job(Job.Kind.MOVE, to == null ? Job.Step.SWAP : Job.Step.FETCH, id, 0, null, List.of(), source, to));
+        changes.add(job(
+                Job.Kind.MOVE, to == null ? Job.Step.SWAP : Job.Step.FETCH, id, 0, null, List.of(), source, to, null));
         return changes;
     }
 
@@ -248,15 +267,20 @@ public final class RequestCheck {
             throw invalid(
                     "job " + number + " replaces a lost replica, and would begin again",
                     "Move the replica with 'varve shards move " + job.shard() + " --from " + job.to() + " --to NODE'");
-        } else if (job.kind() != Job.Kind.MOVE && !job.isUnwrittenSplit()) {
+        } else if (job.kind() != Job.Kind.MOVE && !job.isUnwritten()) {
+            String done = switch (job.kind()) {
+                case SPLIT -> " has written its split";
+                case MERGE -> " has written its merge";
+                default -> " enables shards";
+            };
             throw invalid(
-                    "job " + number
-                            + (job.kind() == Job.Kind.SPLIT ? " has written its split" : " enables shards")
-                            + ", and cannot be cancelled",
+                    "job " + number + done + ", and cannot be cancelled",
                     "'varve shards list' shows what it waits for");
         }
         String why = "an operator asked for that";
-        return job.isPlanned() ? job.cancelled(picture.nowMicros(), why) : job.cancelling(why);
+        return job.isPlanned() && job.kind() != Job.Kind.MERGE
+                ? job.cancelled(picture.nowMicros(), why)
+                : job.cancelling(why);
     }
 
     private void checkEnds(Catalogue.Listed shard, @Nullable String from, @Nullable String to) {
@@ -302,17 +326,24 @@ public final class RequestCheck {
         requireRoom(to, report, sizeBytes, "Choose another node, or free some space there");
     }
 
-    /** Counts what the running moves have yet to bring to the node. */
-    private void requireRoom(String node, NodeReport report, long neededBytes, String remedy) {
-        long room = report.roomBytes();
+    /** Returns what the running moves and merges have yet to bring to a node. */
+    long arrivingBytes(String node, NodeReport report) {
+        long bytes = 0;
         for (Job job : catalogue.runningJobs()) {
             NodeReport.Replica leader = picture.leader(job.shard());
             if (node.equals(job.to()) && job.step() == Job.Step.FETCH && leader != null) {
                 NodeReport.Replica replica = report.replicas().get(job.shard());
                 long fetched = replica == null ? 0 : replica.report().fetchedBytes();
-                room -= Math.max(0, leader.report().sizeBytes() - fetched);
+                bytes += Math.max(0, leader.report().sizeBytes() - fetched);
+            } else if (job.step() == Job.Step.COPY && job.nodes().contains(node)) {
+                bytes += Math.max(0, picture.dataBytes(job.partner()) - picture.copiedBytes(job));
             }
         }
+        return bytes;
+    }
+
+    void requireRoom(String node, NodeReport report, long neededBytes, String remedy) {
+        long room = report.roomBytes() - arrivingBytes(node, report);
         if (room <= neededBytes) {
             throw refusal(
                     Kind.DISK_FULL,
@@ -373,7 +404,7 @@ public final class RequestCheck {
             throw invalid(
                     "the prefix \"" + shown(prefix) + "\" is split already: shard " + shard + " begins at \""
                             + shown(boundary) + "\"",
-                    "Shards are never merged, so keep a longer prefix that lies in one shard");
+                    "Merge its shards with 'varve shards merge', or keep a longer prefix that lies in one shard");
         }
     }
 
@@ -387,7 +418,7 @@ public final class RequestCheck {
 
     // ---- All requests ----
 
-    private Job job(
+    Job job(
             Job.Kind kind,
             Job.Step step,
             int shard,
@@ -395,7 +426,8 @@ public final class RequestCheck {
             byte @Nullable [] key,
             List<String> nodes,
             @Nullable String source,
-            @Nullable String to) {
+            @Nullable String to,
+            @Nullable MergePlan merge) {
         return new Job(
                 catalogue.nextJobNumber(),
                 request.id(),
@@ -413,7 +445,7 @@ public final class RequestCheck {
                 "",
                 planned == null ? "" : planned.rule().label(),
                 planned == null ? "" : planned.reason(),
-                null);
+                merge);
     }
 
     private Catalogue.Listed listed(int id) {
@@ -425,7 +457,19 @@ public final class RequestCheck {
         return shard;
     }
 
-    private void requireNoJob(int shard) {
+    /** Returns a shard that has keys. */
+    Catalogue.Listed serving(int id) {
+        Catalogue.Listed shard = listed(id);
+        Merge merge = shard.descriptor().mergedInto();
+        if (merge != null) {
+            throw invalid(
+                    "shard " + id + " has been merged into shard " + merge.merged(),
+                    "'varve shards list' shows the present shards");
+        }
+        return shard;
+    }
+
+    void requireNoJob(int shard) {
         Job job = catalogue.jobOf(shard);
         if (job != null) {
             throw refusal(
@@ -445,7 +489,7 @@ public final class RequestCheck {
         return leader;
     }
 
-    private NodeReport.Replica agreeingLeader(Catalogue.Listed shard) {
+    NodeReport.Replica agreeingLeader(Catalogue.Listed shard) {
         NodeReport.Replica leader = leader(shard.id());
         if (!JobSteps.listed(leader).equals(shard)) {
             throw later("the catalogue does not agree with the leader of shard " + shard.id() + " yet");
@@ -453,7 +497,7 @@ public final class RequestCheck {
         return leader;
     }
 
-    private NodeReport report(String node) {
+    NodeReport report(String node) {
         NodeReport report = picture.reports().get(node);
         if (report == null) {
             throw refusal(Kind.OVERLOADED, "node '" + node + "' does not answer", "Start it, and try again");
@@ -461,7 +505,7 @@ public final class RequestCheck {
         return report;
     }
 
-    private static StoreException later(String cause) {
+    static StoreException later(String cause) {
         return refusal(Kind.OVERLOADED, cause, "Try again later; 'varve shards list' shows the replicas");
     }
 
@@ -469,7 +513,7 @@ public final class RequestCheck {
         return refusal(Kind.INVALID_ARGUMENT, cause, remedy);
     }
 
-    private static StoreException refusal(Kind kind, String cause, String remedy) {
+    static StoreException refusal(Kind kind, String cause, String remedy) {
         return new StoreException(kind, cause + "; nothing was changed. " + remedy);
     }
 }

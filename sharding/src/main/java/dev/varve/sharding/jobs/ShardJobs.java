@@ -24,11 +24,13 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -64,6 +66,9 @@ final class ShardJobs {
 
     private static final long RETRY_NANOS_MAX = TimeUnit.SECONDS.toNanos(10);
 
+    /** The target of a merge paces its own attempts, and the job only asks for its state. */
+    private static final long POLL_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(500);
+
     private static final int WAIT_CHARS_MAX = 2000;
 
     private final ShardHost host;
@@ -88,6 +93,7 @@ final class ShardJobs {
 
     // The following fields belong to the thread.
     private final Map<Integer, Work> work = new HashMap<>();
+    private final Retirements retirements = new Retirements();
     private long lookedNanos;
     private long term;
     private long pauseNanos;
@@ -96,8 +102,9 @@ final class ShardJobs {
 
     /** This leader's state for one step of a job, or of the upkeep of a shard. */
     private final class Work {
+        private final int shard;
         private final @Nullable Job job;
-        private final GrowingPause attempts = new GrowingPause(ticker, RETRY_NANOS_MIN, RETRY_NANOS_MAX);
+        private final GrowingPause attempts;
         private @Nullable Sent sent;
 
         /** The orders of the last attempt, without their contents. Other ones need no pause. */
@@ -114,26 +121,53 @@ final class ShardJobs {
         private String remark = "";
 
         /** @param last the work on the same shard before this one, in this term */
-        Work(@Nullable Job job, @Nullable Work last) {
+        Work(int shard, @Nullable Job job, @Nullable Work last) {
+            this.shard = shard;
             this.job = job;
+            boolean polls = job != null && job.kind() == Job.Kind.MERGE && job.isUnwritten();
+            this.attempts = new GrowingPause(ticker, RETRY_NANOS_MIN, polls ? POLL_NANOS_MAX : RETRY_NANOS_MAX);
             Job before = last == null ? null : last.job;
             this.mayBeWritten = job != null
                     && !job.isPlanned()
                     && !(before != null && before.number() == job.number() && before.isPlanned());
         }
 
+        /** What follows an earlier order of a merge would overwrite the wish to cancel it. */
         boolean isFor(@Nullable Job now) {
-            return job == null ? now == null : now != null && now.number() == job.number() && now.step() == job.step();
+            if (job == null || now == null) {
+                return job == null && now == null;
+            }
+            return now.number() == job.number()
+                    && now.step() == job.step()
+                    && (job.kind() != Job.Kind.MERGE || now.isCancelling() == job.isCancelling());
         }
 
-        /** Returns for how long a shard has had a leader, and some voter that does not run. */
-        Duration incomplete(int shard, Picture picture) {
+        boolean isUnderWay() {
+            return sent != null && !sent.next.isDone();
+        }
+
+        /** Returns for how long one of some shards has had a leader, and some voter that does not run. */
+        Duration incomplete(List<Integer> shards, Picture picture) {
             long now = ticker.nanos();
-            NodeReport.Replica leader = picture.leader(shard);
-            if (leader == null || leader.voters().stream().allMatch(voter -> picture.runs(shard, voter))) {
+            if (shards.stream().allMatch(id -> isCompleteOrLeaderless(id, picture))) {
                 heardNanos = now;
             }
             return Duration.ofNanos(now - heardNanos);
+        }
+
+        private static boolean isCompleteOrLeaderless(int shard, Picture picture) {
+            NodeReport.Replica leader = picture.leader(shard);
+            return leader == null || leader.voters().stream().allMatch(voter -> picture.runs(shard, voter));
+        }
+
+        /** Returns for how long the copy of a merge has not changed. */
+        Duration stalled(Job merge, Picture picture) {
+            long now = ticker.nanos();
+            if (picture.leader(merge.shard()) != null && picture.copiedBytes(merge) != fetchedBytes) {
+                fetchedBytes = picture.copiedBytes(merge);
+                advancedNanos = now;
+            }
+            return Duration.ofNanos(now - advancedNanos);
         }
 
         JobSteps.Target watch(Job move, Picture picture) {
@@ -152,8 +186,8 @@ final class ShardJobs {
         }
     }
 
-    /** @param failure gets the words for the first failure, or no words */
-    private record Sent(Action.Send action, CompletableFuture<String> failure) {}
+    /** @param next gets the action that follows the orders, which is a wait if one of them has failed */
+    private record Sent(CompletableFuture<Action> next) {}
 
     /** @param rights throws unless the sender of a request may administer the cluster */
     ShardJobs(
@@ -286,11 +320,7 @@ final class ShardJobs {
             continueRecoveries(picture);
             balance(picture, !changing.isEmpty());
             keeper.catalogue().runningJobs().forEach(job -> advance(job.shard(), picture));
-            for (int shard : keeper.catalogue().shards()) {
-                if (keeper.catalogue().jobOf(shard) == null) {
-                    advance(shard, picture);
-                }
-            }
+            keepUp(picture);
         }
     }
 
@@ -367,7 +397,7 @@ final class ShardJobs {
                 chooseKey(asked, check.chooseKey(shard));
             } else {
                 List<Catalogue.Change> changes = check.changes();
-                raiseLevel();
+                raiseLevel(levelFor(changes));
                 write(changes);
                 asked.answer.complete(changes.getLast() instanceof Job job ? answer(job) : new byte[0]);
             }
@@ -376,10 +406,15 @@ final class ShardJobs {
         }
     }
 
+    private static int levelFor(List<Catalogue.Change> changes) {
+        boolean merges = changes.stream().anyMatch(change -> change instanceof Job job && job.kind() == Job.Kind.MERGE);
+        return merges ? Catalogue.MERGE_LEVEL : Catalogue.LEVEL;
+    }
+
     /** A level cannot be lowered again, so only an accepted request raises it. */
-    private void raiseLevel() {
+    private void raiseLevel(int level) {
         long deadlineNanos = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(ORDER_MILLIS);
-        Tasks.await(done -> root.requireLevel(Catalogue.LEVEL, deadlineNanos, done));
+        Tasks.await(done -> root.requireLevel(level, deadlineNanos, done));
     }
 
     /** The request then waits again, as a split at that key, and is checked again. */
@@ -411,30 +446,66 @@ final class ShardJobs {
         Catalogue catalogue = keeper.catalogue();
         Job job = catalogue.jobOf(shard);
         Work last = work.get(shard);
-        Sent sent = last == null ? null : last.sent;
-        if (sent != null && !sent.failure.isDone()) {
+        Work ofPartner = job == null || job.partner() == 0 ? null : work.get(job.partner());
+        if ((last != null && last.isUnderWay()) || (ofPartner != null && ofPartner.isUnderWay())) {
             return;
+        } else if (job != null && ofPartner != null) { // What was to follow its last order is out of date.
+            work.remove(job.partner());
         }
-        Work now = last != null && last.isFor(job) ? last : new Work(job, last);
+        Work now = last != null && last.isFor(job) ? last : new Work(shard, job, last);
         work.put(shard, now);
-        if (now.sent != null) {
-            ended(now, now.sent);
+        Sent sent = now.sent;
+        if (sent != null) {
+            now.sent = null;
+            perform(now, sent.next.join());
             return;
         }
-        Action action = job == null ? Upkeep.next(shard, catalogue, picture) : next(job, now, picture);
+        Action action = job == null ? upkeep(shard, catalogue, picture) : next(job, now, picture);
         if (action == null) {
             work.remove(shard);
-        } else if (!(action instanceof Action.Send send) || isDue(now, send)) {
+        } else if (orders(action).isEmpty() || isDue(now, orders(action))) {
             perform(now, action);
         }
     }
 
+    /** Advances each shard without a job, and each gone shard of which a node still has a replica. */
+    private void keepUp(Picture picture) {
+        Set<Integer> shards = new LinkedHashSet<>(keeper.catalogue().shards());
+        picture.groups().stream().filter(keeper::isGone).forEach(shards::add);
+        for (int shard : shards) {
+            if (keeper.catalogue().jobOf(shard) == null) {
+                advance(shard, picture);
+            }
+        }
+        Catalogue catalogue = keeper.catalogue();
+        for (int shard : List.copyOf(work.keySet())) {
+            if (catalogue.isGone(shard) && catalogue.jobOf(shard) == null) {
+                waits.remove(Retirements.waitKey(shard));
+                if (!shards.contains(shard)) {
+                    work.remove(shard);
+                }
+            }
+        }
+    }
+
+    private @Nullable Action upkeep(int shard, Catalogue catalogue, Picture picture) {
+        if (catalogue.isGone(shard)) {
+            return Retirements.delete(shard, picture);
+        }
+        Action action = Upkeep.next(shard, catalogue, picture);
+        Catalogue.Listed row = catalogue.listed(shard);
+        return action == null && row != null && row.isRetired() ? retirements.next(row, catalogue, picture) : action;
+    }
+
     private Action next(Job job, Work work, Picture picture) {
         Catalogue catalogue = keeper.catalogue();
-        if (job.isUnwrittenSplit()) {
+        if (job.kind() == Job.Kind.MERGE) {
+            Duration incomplete = work.incomplete(List.of(job.shard(), job.partner()), picture);
+            return MergeSteps.next(job, catalogue, picture, incomplete, work.stalled(job, picture));
+        } else if (job.isUnwrittenSplit()) {
             Orders orders = !work.mayBeWritten ? Orders.NONE : checksOrders(job) ? Orders.CHECKED : Orders.UNCHECKED;
-            Action cancellation =
-                    SplitCancellation.next(job, catalogue, picture, work.incomplete(job.shard(), picture), orders);
+            Action cancellation = SplitCancellation.next(
+                    job, catalogue, picture, work.incomplete(List.of(job.shard()), picture), orders);
             work.remark = orders == Orders.UNCHECKED && job.isCancelling()
                     ? "the split goes on, since a node of version 0.4.0 may still write it: "
                     : "";
@@ -451,8 +522,16 @@ final class ShardJobs {
                 || split.nodes().stream().allMatch(node -> host.members().answers(node, MessageIds.SHARD_UNSPLIT));
     }
 
-    private static boolean isDue(Work work, Action.Send send) {
-        List<String> orders = send.orders().stream()
+    private static List<Order> orders(Action action) {
+        return switch (action) {
+            case Action.Send send -> send.orders();
+            case Action.Ask ask -> List.of(ask.order());
+            case Action.Wait _, Action.Write _ -> List.of();
+        };
+    }
+
+    private static boolean isDue(Work work, List<Order> next) {
+        List<String> orders = next.stream()
                 .map(order -> order.getClass().getSimpleName() + " " + order.node())
                 .toList();
         if (!orders.equals(work.lastOrders)) {
@@ -462,40 +541,40 @@ final class ShardJobs {
         return work.attempts.tryBegin();
     }
 
-    private void ended(Work work, Sent sent) {
-        work.sent = null;
-        String failure = sent.failure.join();
-        if (failure.isEmpty() || sent.action.mayFail()) {
-            perform(work, sent.action.then());
-        } else {
-            logger.debug("an order for a shard has failed, and is sent again: {}", failure);
-            perform(work, new Action.Wait(failure));
-        }
-    }
-
     private void perform(Work work, Action action) {
         switch (action) {
             case Action.Wait(String why) -> {
+                String words = work.remark + why.substring(0, Math.min(why.length(), WAIT_CHARS_MAX));
                 if (work.job != null) {
-                    waits.put(
-                            work.job.number(), work.remark + why.substring(0, Math.min(why.length(), WAIT_CHARS_MAX)));
+                    waits.put(work.job.number(), words);
+                } else if (keeper.catalogue().isRetired(work.shard)) {
+                    waits.put(Retirements.waitKey(work.shard), words);
                 }
             }
             case Action.Write(List<Catalogue.Change> changes) -> write(changes);
+            case Action.Ask ask -> await(work, send(ask.order()).thenApply(ask.then()));
             case Action.Send send -> {
-                CompletableFuture<String> failure = CompletableFuture.allOf(
+                CompletableFuture<?> ended = CompletableFuture.allOf(
                                 send.orders().stream().map(this::send).toArray(CompletableFuture<?>[]::new))
-                        .handle((_, cause) -> {
+                        .whenComplete((_, cause) -> {
                             StoreException reason = cause == null ? null : Tasks.reason(cause);
                             if (send.orders().stream().anyMatch(Order.Split.class::isInstance) && !isRefusal(reason)) {
                                 work.mayBeWritten = true;
                             }
-                            return reason == null ? "" : reason.getMessage();
                         });
-                work.sent = new Sent(send, failure);
-                var _ = failure.thenRun(thread::wake);
+                await(work, send.mayFail() ? ended.handle((_, _) -> send.then()) : ended.thenApply(_ -> send.then()));
             }
         }
+    }
+
+    private void await(Work work, CompletableFuture<Action> then) {
+        CompletableFuture<Action> next = then.exceptionally(cause -> {
+            String failure = String.valueOf(Tasks.reason(cause).getMessage());
+            logger.debug("an order for a shard has failed, and is sent again: {}", failure);
+            return new Action.Wait(failure);
+        });
+        work.sent = new Sent(next);
+        var _ = next.thenRun(thread::wake);
     }
 
     /** Returns whether an order was not sent, or has ended without an effect. */
@@ -511,7 +590,11 @@ final class ShardJobs {
 
     /** Returns when the catalogue has the changes. A write with an unknown outcome has ended the term. */
     private void write(List<Catalogue.Change> changes) {
-        List<Catalogue.Change> rows = keeper.catalogue().forgettingOldJobs(changes);
+        Catalogue catalogue = keeper.catalogue();
+        List<Catalogue.Change> rows = catalogue.forgettingOldJobs(catalogue.keepingGone(changes));
+        if (rows.isEmpty()) {
+            return;
+        }
         if (root.level() < Catalogue.MERGE_LEVEL) {
             rows.replaceAll(change -> change instanceof Job job ? job.withoutReason() : change);
         }
@@ -520,6 +603,8 @@ final class ShardJobs {
         for (Catalogue.Change change : changes) {
             if (change instanceof Job job) {
                 written(job);
+            } else if (change instanceof Catalogue.Unlisted(int shard)) {
+                logger.info("shard {} is gone; its replicas are deleted", shard);
             }
         }
         if (keeper.isUnreadable()) { // No further decision may rest on the old catalogue.
@@ -532,7 +617,9 @@ final class ShardJobs {
         logger.info(
                 "job {} ({}): {}{}",
                 job.number(),
-                job.describe() + (job.rule().isEmpty() ? "" : ", by the rule '" + job.rule() + "'"),
+                job.describe()
+                        + (job.rule().isEmpty() ? "" : ", by the rule '" + job.rule() + "'")
+                        + (job.reason().isEmpty() ? "" : ": " + job.reason()),
                 job.step().name().toLowerCase(Locale.ROOT),
                 job.note().isEmpty() ? "" : (job.isRunning() ? ", cancelling" : ",") + " because " + job.note());
         if (!job.isRunning()) {

@@ -1,6 +1,8 @@
 package dev.varve.sharding.jobs;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Merge;
+import dev.varve.commands.shards.MergePlan;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ReplicaReport;
 import dev.varve.sharding.catalogue.Catalogue;
@@ -10,11 +12,14 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -23,12 +28,14 @@ import org.jspecify.annotations.Nullable;
  *
  * @param replicas the number of replicas that each shard should have; 0 if the cluster has no shards
  * @param shards in the order of their keys. The child of a split appears once the split is written
+ * @param retired the shards that a merge has retired and that are not gone yet, by ascending ids
  * @param jobs the running jobs and the last ones that have ended, by ascending numbers
  * @param balancer what the root's leader reports
  */
 public record ShardList(
         int replicas,
         List<Shard> shards,
+        List<Retired> retired,
         List<byte[]> keptPrefixes,
         List<Progress> jobs,
         List<Node> nodes,
@@ -37,7 +44,7 @@ public record ShardList(
 
     /** The list of a single server, and of a cluster without shards. */
     public static final ShardList EMPTY = new ShardList(
-            0, List.of(), List.of(), List.of(), List.of(), Catalogue.Balancing.DEFAULT, BalancerReport.NONE);
+            0, List.of(), List.of(), List.of(), List.of(), List.of(), Catalogue.Balancing.DEFAULT, BalancerReport.NONE);
 
     /**
      * One shard. Its sizes are those of the leader, or else of the largest replica.
@@ -46,6 +53,7 @@ public record ShardList(
      * @param sizeBytes the size of its files. After a split, parent and child share some of them
      * @param liveBytes the part of these that is still needed, before compression
      * @param dataBytes the estimated size of its live keys and values; -1 unless its leader has measured that
+     * @param pinned true if the balancer does not merge it with the shard before it
      */
     public record Shard(
             int id,
@@ -54,7 +62,15 @@ public record ShardList(
             long sizeBytes,
             long liveBytes,
             long dataBytes,
+            boolean pinned,
             List<Replica> replicas) {}
+
+    /**
+     * A retired shard, with the range that it had.
+     *
+     * @param waiting why it is not deleted yet, or empty
+     */
+    public record Retired(Shard shard, int mergedInto, String waiting) {}
 
     /**
      * One replica.
@@ -87,8 +103,8 @@ public record ShardList(
     /**
      * A job.
      *
-     * @param doneBytes how much the target of a running move has fetched
-     * @param totalBytes how much it must fetch; 0 for other jobs, since a split copies nothing
+     * @param doneBytes how much the target of a running move or merge has copied
+     * @param totalBytes how much it must copy; 0 for other jobs, since a split copies nothing
      * @param waiting why the job does not advance now, or empty
      */
     public record Progress(Job job, long doneBytes, long totalBytes, String waiting) {}
@@ -124,11 +140,23 @@ public record ShardList(
         Set<String> nodes = new LinkedHashSet<>(picture.nodes());
         catalogue.shards().forEach(shard -> nodes.addAll(catalogue.nodes(shard))); // The root may lack a silent one.
         nodes.addAll(catalogue.drained());
+        Map<Integer, Merge> retired = new HashMap<>();
+        List<Catalogue.Listed> rows = rows(catalogue, picture, retired);
+        Map<Long, String> waits = ofLeader == null ? Map.of() : ofLeader.waits();
         return new ShardList(
                 catalogue.replicas(),
-                rows(catalogue, picture).stream()
+                rows.stream()
+                        .filter(row -> !retired.containsKey(row.id()))
                         .map(row -> shard(row, catalogue, picture))
                         .sorted(Comparator.comparing(shard -> Descriptor.start(shard.range), Arrays::compareUnsigned))
+                        .toList(),
+                rows.stream()
+                        .filter(row -> retired.containsKey(row.id()))
+                        .sorted(Comparator.comparingInt(Catalogue.Listed::id))
+                        .map(row -> new Retired(
+                                shard(row, catalogue, picture),
+                                Objects.requireNonNull(retired.get(row.id())).merged(),
+                                waits.getOrDefault(Retirements.waitKey(row.id()), "")))
                         .toList(),
                 catalogue.keptPrefixes(),
                 catalogue.jobs().stream().map(job -> progress(job, picture)).toList(),
@@ -139,26 +167,56 @@ public record ShardList(
                 balancer);
     }
 
-    /** Returns the rows of the catalogue as they will be when the children of all written splits are listed. */
-    private static List<Catalogue.Listed> rows(Catalogue catalogue, Picture picture) {
-        List<Catalogue.Listed> rows = new ArrayList<>(catalogue.listed());
+    /**
+     * Returns the rows of the catalogue as they will be when the shards of all written splits and merges are listed.
+     *
+     * @param retired gets the merge of each retired shard. The descriptor of a frozen source does not name it yet
+     */
+    private static List<Catalogue.Listed> rows(Catalogue catalogue, Picture picture, Map<Integer, Merge> retired) {
+        List<Catalogue.Listed> rows = new ArrayList<>(catalogue.rows());
         rows.addFirst(new Catalogue.Listed(Descriptor.UNSHARDED, List.of()));
+        Set<Integer> known = rows.stream().map(Catalogue.Listed::id).collect(Collectors.toSet());
         for (int i = 0; i < rows.size(); i++) {
             Catalogue.Listed row = rows.get(i);
             Descriptor parent = newest(row.descriptor(), catalogue.jobOf(row.id()), picture);
             rows.set(i, new Catalogue.Listed(parent, row.voters(), row.epoch()));
             for (Descriptor.Child child : parent.children()) {
-                if (catalogue.listed(child.id()) == null) {
-                    List<String> members = picture.replicas(child.id()).stream()
-                            .map(NodeReport.Replica::members)
-                            .filter(reported -> !reported.isEmpty())
-                            .findFirst()
-                            .orElse(child.members());
-                    rows.add(new Catalogue.Listed(parent.first(child), members));
+                if (!catalogue.isGone(child.id()) && known.add(child.id())) {
+                    rows.add(unlisted(parent.first(child), child.members(), picture));
+                }
+            }
+            for (Merge merge : merges(parent, catalogue.jobOf(row.id()))) {
+                retired.put(merge.target(), merge);
+                retired.put(merge.source(), merge);
+                if (!catalogue.isGone(merge.merged()) && known.add(merge.merged())) {
+                    Catalogue.Listed target = catalogue.listed(merge.target());
+                    rows.add(unlisted(merge.first(), target == null ? List.of() : target.voters(), picture));
                 }
             }
         }
         return rows.subList(1, rows.size());
+    }
+
+    private static Catalogue.Listed unlisted(Descriptor first, List<String> firstMembers, Picture picture) {
+        List<String> members = picture.replicas(first.id()).stream()
+                .map(NodeReport.Replica::members)
+                .filter(reported -> !reported.isEmpty())
+                .findFirst()
+                .orElse(firstMembers);
+        return new Catalogue.Listed(first, members);
+    }
+
+    /** Returns the merges that a shard names, or that its job has seen written. */
+    private static List<Merge> merges(Descriptor shard, @Nullable Job job) {
+        Merge into = shard.mergedInto();
+        MergePlan plan = job == null || job.step() != Job.Step.LINK || job.shard() != shard.id() ? null : job.merge();
+        if (into == null
+                && plan != null
+                && Merge.areNeighbours(shard.range(), plan.source().range())) {
+            into = shard.mergeWith(plan.source(), plan.merged());
+        }
+        return Stream.concat(Stream.ofNullable(shard.mergedFrom()), Stream.ofNullable(into))
+                .toList();
     }
 
     /** The row of a job also tells of a split that no running replica has applied. */
@@ -167,6 +225,7 @@ public record ShardList(
                 .flatMap(replica -> Stream.ofNullable(replica.descriptor()))
                 .reduce(listed, Descriptor::newer);
         boolean lacksSplit = job != null
+                && job.kind() != Job.Kind.MERGE
                 && job.step() == Job.Step.LINK
                 && job.shard() == newest.id()
                 && newest.children().stream().noneMatch(child -> child.id() == job.child());
@@ -179,7 +238,6 @@ public record ShardList(
         List<String> wanted = catalogue.nodes(row.id());
         Set<String> nodes = new TreeSet<>(wanted);
         row.voters().forEach(member -> nodes.add(MessageIds.node(member)));
-        NodeReport ofLeader = leader == null ? null : picture.reports().get(leader.node());
         present.forEach(replica -> nodes.add(replica.node()));
         ReplicaReport sizes = leader != null
                 ? leader.report()
@@ -189,11 +247,13 @@ public record ShardList(
                         .orElse(null);
         return new Shard(
                 row.id(),
-                row.descriptor().range(),
+                row.descriptor().lastRange(),
                 leader == null ? null : leader.node(),
                 sizes == null ? 0 : sizes.sizeBytes(),
                 sizes == null ? 0 : sizes.liveBytes(),
-                ofLeader == null ? -1 : ofLeader.ownBytes().getOrDefault(row.id(), -1L),
+                picture.ownBytes(row.id()),
+                !row.isRetired()
+                        && catalogue.isPinned(Descriptor.start(row.descriptor().range())),
                 nodes.stream()
                         .map(node -> replica(node, row, wanted.contains(node), leader, picture))
                         .toList());
@@ -237,6 +297,10 @@ public record ShardList(
                 : Objects.requireNonNull(picture.reports().get(runner.node()))
                         .waits()
                         .getOrDefault(job.number(), "");
+        if (job.step() == Job.Step.COPY) { // The size of the source is an estimate.
+            long copied = picture.copiedBytes(job);
+            return new Progress(job, copied, Math.max(copied, picture.dataBytes(job.partner())), waiting);
+        }
         String to = job.to();
         NodeReport.Replica target = to == null ? null : picture.replica(to, job.shard());
         NodeReport.Replica leader = to == null ? null : picture.leader(job.shard());

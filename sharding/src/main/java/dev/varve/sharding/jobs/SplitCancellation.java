@@ -59,7 +59,7 @@ final class SplitCancellation {
     }
 
     /** Returns why the shard must be free for another job, or null. Without a leader no repair could begin. */
-    private static @Nullable String repair(
+    static @Nullable String repair(
             NodeReport.@Nullable Replica leader, Catalogue catalogue, Picture picture, Duration incomplete) {
         if (leader == null) {
             return null;

@@ -123,16 +123,12 @@ public final class Survey {
 
     /** No decision may rest on a replica from before a recovery, or be made by such a root. */
     private Picture inLatestEpochs(Picture picture) {
-        picture.reports().values().stream()
-                .flatMap(report -> report.replicas().keySet().stream())
-                .distinct()
-                .toList()
-                .forEach(shard -> {
-                    int epoch = RecoverySteps.markOutdated(picture, shard, host.epoch(shard));
-                    if (shard == Descriptor.ROOT && host.givesUpRootFor(epoch)) {
-                        throw starting(host);
-                    }
-                });
+        picture.groups().forEach(shard -> {
+            int epoch = RecoverySteps.markOutdated(picture, shard, host.epoch(shard));
+            if (shard == Descriptor.ROOT && host.givesUpRootFor(epoch)) {
+                throw starting(host);
+            }
+        });
         return picture;
     }
 
@@ -187,7 +183,13 @@ public final class Survey {
             boolean leads = replica != null && report.term() != 0 && replica.leadingTerm() == report.term();
             replicas.put(
                     shard,
-                    new NodeReport.Replica(host.node(), report, descriptors.get(shard), leads, halted.contains(shard)));
+                    new NodeReport.Replica(
+                            host.node(),
+                            report,
+                            descriptors.get(shard),
+                            leads,
+                            halted.contains(shard),
+                            replica == null ? null : replica.shardView().intake()));
         }
         Store store = root.store();
         NodeResources resources = store.state().resources();

@@ -62,26 +62,28 @@ final class Upkeep {
                 && replica.report().state() != ReplicaReport.State.FAILED;
     }
 
-    /** Returns whether a node has an ancestor of a shard that has yet to apply a split, or to link its child. */
+    /**
+     * Returns whether a node has an ancestor of a shard that has yet to apply a split or merge, or to link its child.
+     * An ancestor that is gone links nothing more.
+     */
     private static boolean mayStillLink(String node, Descriptor shard, Catalogue catalogue, Picture picture) {
-        for (int id = shard.parent(); id != Descriptor.NO_PARENT; id = parentOf(id, catalogue)) {
-            NodeReport.Replica ancestor = picture.replica(node, id);
-            if (ancestor == null) {
-                continue;
-            }
-            Descriptor known = ancestor.descriptor();
-            if (known == null
-                    ? ancestor.runs() || ancestor.report().state() == ReplicaReport.State.OPENING
-                    : ancestor.halted() || known.has(Descriptor.start(shard.range()))) {
+        Descriptor child = shard;
+        while (child != null && child.parent() != Descriptor.NO_PARENT && !catalogue.isGone(child.parent())) {
+            NodeReport.Replica ancestor = picture.replica(node, child.parent());
+            if (ancestor != null && mayLink(ancestor, child.id())) {
                 return true;
             }
+            Catalogue.Listed row = catalogue.listed(child.parent());
+            child = row == null ? null : row.descriptor();
         }
         return false;
     }
 
-    private static int parentOf(int shard, Catalogue catalogue) {
-        Catalogue.Listed row = catalogue.listed(shard);
-        return row == null ? Descriptor.NO_PARENT : row.descriptor().parent();
+    private static boolean mayLink(NodeReport.Replica parent, int child) {
+        Descriptor known = parent.descriptor();
+        return known == null
+                ? parent.runs() || parent.report().state() == ReplicaReport.State.OPENING
+                : parent.halted() || known.children().stream().noneMatch(each -> each.id() == child);
     }
 
     private static long refills(String node, Catalogue catalogue) {

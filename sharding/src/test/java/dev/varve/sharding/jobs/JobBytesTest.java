@@ -4,6 +4,8 @@ import static dev.varve.sharding.jobs.Scene.bytes;
 import static java.util.Objects.requireNonNull;
 
 import dev.varve.commands.Sender;
+import dev.varve.commands.shards.Intake;
+import dev.varve.commands.shards.MergePlan;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Rpc;
@@ -58,6 +60,24 @@ class JobBytesTest {
         StoreException busy = new StoreException(StoreException.Kind.OVERLOADED, "busy");
         note("failure", Order.CALL.number(), requireNonNull(answer.failures()).apply(busy));
         GoldenFile.compare("jobs.txt", lines.toString());
+    }
+
+    @Test
+    void theMessagesOfMergesKeepTheirBytes() throws IOException {
+        note("request Merge", Request.CALL, new Request(5, true, new Sender("u", 2, 3), new Wish.Merge(7, 8)));
+        MergePlan plan = new MergePlan(4, 9, 2, Scene.FIRST, 1);
+        for (Order order : List.of(
+                new Order.Merge("a", 7, Order.Merge.Verb.OPEN, plan),
+                new Order.MergeRevision("a", 9),
+                new Order.FinishMerge("a", 1, 9, 77),
+                new Order.Release("a", 7, true))) {
+            note("order " + order.getClass().getSimpleName(), order.message(), order);
+        }
+        Scene scene = Scene.sharded();
+        scene.replica("a", 1).intake = new Intake(plan, true, Intake.Position.START, 5, 1);
+        NodeReport report = requireNonNull(scene.picture().reports().get("a"));
+        note("report", Survey.REPORT.number(), Survey.REPORT.answer().encoder().apply(report.encode()));
+        GoldenFile.compare("merge-jobs.txt", lines.toString());
     }
 
     private <Q> void note(String name, Rpc<Q, ?> rpc, Q request) {

@@ -95,6 +95,7 @@ class RequestCheckTest {
         splitAlready("m");
         scene.request(keep("q:"));
         assertInvalid(splitAt(""), "shard 1 begins at");
+        scene.write(new Catalogue.Pinned(bytes("m"), true));
         assertInvalid(splitAt("m"), "shard 2 begins at \"m\" already");
         assertInvalid(splitAt("q:1"), "inside the kept prefix \"q:\"");
         assertThatThrownBy(() -> scene.check(new Wish.Split(9)).chooseKey(9)).hasMessageContaining("no shard 9");

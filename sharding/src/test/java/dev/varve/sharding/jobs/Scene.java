@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.commands.Sender;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Intake;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ReplicaReport;
 import dev.varve.sharding.catalogue.Catalogue;
@@ -52,6 +53,9 @@ final class Scene {
 
         @Nullable
         Descriptor descriptor;
+
+        @Nullable
+        Intake intake;
 
         long term = 2;
         long fetchedBytes;
@@ -129,7 +133,8 @@ final class Scene {
             Map<Integer, NodeReport.Replica> reported = new TreeMap<>();
             on(node).forEach((shard, fake) -> reported.put(
                     shard,
-                    new NodeReport.Replica(node, report(shard, fake), fake.descriptor, fake.leads, fake.halted)));
+                    new NodeReport.Replica(
+                            node, report(shard, fake), fake.descriptor, fake.leads, fake.halted, fake.intake)));
             NodeReport report = new NodeReport(
                     replicaLimit,
                     replicaLimit * 3 / 4,

@@ -43,8 +43,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Cuts the power at the file calls of a split or a move, on the node that makes the call or on all nodes. The job must
- * end, and no key, vote or remembered request may be lost. The calls of all nodes count together, so their order
+ * Cuts the power at the file calls of a split, merge or move, on the node that makes the call or on all nodes. The job
+ * must end, and no key, vote or remembered request may be lost. The calls of all nodes count together, so their order
  * differs from run to run. {@code -Dvarve.stride=1 -Dvarve.cuts.step=1} cuts at each call in both ways.
  */
 @Tag("proof")
@@ -115,6 +115,23 @@ class SplitCrashTest {
                 newCluster(3);
             }
             return split(call, everywhere);
+        });
+    }
+
+    /** The remembered request is in the upper shard, which is the target in some merges and the source in others. */
+    @Test
+    void aPowerCutDuringAMergeLosesNothing() throws IOException {
+        cutAtEachStep((call, everywhere) -> {
+            if (cluster.names.isEmpty() || cluster.catalogue().retired().size() >= SPLITS_MAX - 1) {
+                newCluster(3);
+            }
+            int lower = cluster.catalogue().listed().getFirst().id();
+            String boundary = random.nextBoolean() ? "f" : "u";
+            int upper = cluster.run("a", admin -> admin.splitAt(bytes(boundary), SYSTEM, soon()))
+                    .child();
+            boolean cut = survive(admin -> admin.merge(lower, upper, SYSTEM, soon()), "z", call, everywhere);
+            assertThat(cluster.catalogue().listed()).hasSize(1);
+            return cut;
         });
     }
 

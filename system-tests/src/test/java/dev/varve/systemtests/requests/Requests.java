@@ -247,6 +247,7 @@ final class Requests {
             ADMIN POST /v1/cluster/compare
             ADMIN POST /v1/shards/enable?replicas=$text
             ADMIN POST /v1/shards/split?key=$key&shard=$text
+            ADMIN POST /v1/shards/merge?shard=$text&with=$text
             ADMIN POST /v1/shards/move?shard=$text&from=$text&to=$text
             ADMIN POST /v1/shards/recover?shard=$text&from=$text
             ADMIN POST /v1/shards/cancel?job=$text

@@ -1,0 +1,70 @@
+package dev.varve.server.findings;
+
+import static dev.varve.protocol.Finding.Severity.NOTE;
+import static dev.varve.protocol.Finding.Severity.WARNING;
+
+import dev.varve.protocol.Finding;
+import dev.varve.protocol.ShardJob;
+import dev.varve.protocol.ShardStatus;
+import dev.varve.protocol.ShardStatus.Retired;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+
+/** Finds the retired shards that are not deleted when they should be. They take disk space and places of replicas. */
+final class RetiredShardChecks {
+
+    /** Beyond the balancer's rest, a shard may wait so long for archivers and repairs. */
+    private static final Duration PATIENCE = Duration.ofMinutes(10);
+
+    private RetiredShardChecks() {}
+
+    static List<Finding> check(ShardStatus status, Instant now) {
+        List<Integer> leaderless = new ArrayList<>();
+        Map<String, List<Integer>> byCause = new TreeMap<>();
+        for (Retired retired : status.retired()) {
+            int id = retired.shard().id();
+            if (retired.shard().leader() == null) {
+                leaderless.add(id);
+            } else if (retired.note() != null && isOverdue(retired, status, now)) {
+                byCause.computeIfAbsent(retired.note(), _ -> new ArrayList<>()).add(id);
+            }
+        }
+        List<Finding> found = new ArrayList<>();
+        if (!leaderless.isEmpty()) {
+            found.add(new Finding(
+                    "shard-retired",
+                    WARNING,
+                    null,
+                    are(leaderless) + " retired by a merge, and cannot be deleted without a leader.",
+                    "Start the nodes that 'varve shards list' shows. If they are lost for good, run 'varve shards"
+                            + " recover " + leaderless.getFirst() + " --empty'; the merged shard has all keys."));
+        }
+        byCause.forEach((cause, ids) -> found.add(new Finding(
+                "shard-retired",
+                NOTE,
+                null,
+                are(ids) + " retired by a merge, but not deleted yet: " + Words.stopped(cause),
+                "A retired shard is deleted by itself when that has ended. See the other findings.")));
+        return found;
+    }
+
+    private static String are(List<Integer> ids) {
+        return Words.shards(ids) + (ids.size() == 1 ? " is" : " are");
+    }
+
+    /** A job that the list lacks has ended before all that it has. */
+    private static boolean isOverdue(Retired retired, ShardStatus status, Instant now) {
+        ShardStatus.Balancer balancer = status.balancer();
+        Instant due = now.minus(PATIENCE).minusSeconds(balancer == null ? 0 : balancer.restSeconds());
+        List<ShardJob> own = status.jobs().stream()
+                .filter(job -> Objects.equals(job.child(), retired.mergedInto()))
+                .toList();
+        return (own.isEmpty() ? status.jobs() : own)
+                .stream().map(ShardJob::ended).anyMatch(ended -> ended != null && ended.isBefore(due));
+    }
+}

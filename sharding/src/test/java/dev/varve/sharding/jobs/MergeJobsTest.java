@@ -1,0 +1,316 @@
+package dev.varve.sharding.jobs;
+
+import static dev.varve.commands.Sender.SYSTEM;
+import static dev.varve.sharding.jobs.Scene.bytes;
+import static dev.varve.sharding.jobs.SimulatedCluster.DATA;
+import static dev.varve.sharding.jobs.SimulatedCluster.refusal;
+import static dev.varve.sharding.jobs.SimulatedCluster.soon;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.commands.Outcome;
+import dev.varve.commands.Sender;
+import dev.varve.commands.Write;
+import dev.varve.commands.shards.AttemptId;
+import dev.varve.commands.shards.Intake;
+import dev.varve.commands.shards.MergeStatus;
+import dev.varve.commands.shards.ShardReply;
+import dev.varve.commands.shards.ShardRequest;
+import dev.varve.commands.users.User;
+import dev.varve.commands.users.UserChange;
+import dev.varve.commands.users.UserOutcome;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.sharding.Shards;
+import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.catalogue.Job.Step;
+import dev.varve.sharding.catalogue.ShardMap;
+import dev.varve.sharding.jobs.Order.Merge.Verb;
+import dev.varve.storage.format.ClusterLevel;
+import dev.varve.testkit.Seeds;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Merges on clusters in this process, while a client writes. */
+@Tag("proof")
+@Timeout(240)
+class MergeJobsTest {
+
+    private final RandomGenerator random = Seeds.random(Seeds.first());
+    private SimulatedCluster cluster = new SimulatedCluster(0);
+
+    MergeJobsTest() throws IOException {}
+
+    @AfterEach
+    void close() {
+        cluster.close();
+    }
+
+    private void begin(int nodes, String... boundaries) throws IOException {
+        cluster = new SimulatedCluster(nodes).begin();
+        cluster.putEverywhere("first");
+        cluster.enable();
+        List.of(boundaries).forEach(this::split);
+    }
+
+    private void split(String key) {
+        cluster.run("a", admin -> admin.splitAt(bytes(key), SYSTEM, soon()));
+    }
+
+    private int shardWith(String key) {
+        return requireNonNull(cluster.catalogue().listedWith(bytes(key))).id();
+    }
+
+    /** Begins to merge the shards of two keys. */
+    private Job merge(String one, String other) {
+        return cluster.admin("a")
+                .merge(shardWith(one), shardWith(other), SYSTEM, soon())
+                .join();
+    }
+
+    private Job awaitEnd(long job) {
+        cluster.until("job " + job + " has ended", () -> {
+            Job now = cluster.catalogue().job(job);
+            return now != null && !now.isRunning();
+        });
+        return requireNonNull(cluster.catalogue().job(job));
+    }
+
+    private void restBriefly() {
+        cluster.admin("a")
+                .setBalancer(new BalancerChange(null, null, null, Duration.ofSeconds(1)), SYSTEM, soon())
+                .join();
+    }
+
+    /** Waits until all retired shards are gone, and no node has their files. Then checks the keys. */
+    private void verifyAfterDeletion() throws IOException {
+        cluster.awaitCatalogue();
+        cluster.until("no shard is retired", () -> cluster.catalogue().retired().isEmpty());
+        Catalogue catalogue = cluster.catalogue();
+        for (String name : cluster.names) {
+            ShardHost host = cluster.node(name).shards();
+            cluster.until(
+                    name + " has deleted the gone shards",
+                    () -> host.reports().stream().noneMatch(report -> catalogue.isGone(report.shard())));
+            for (int shard = 1; shard < catalogue.nextShardId(); shard++) {
+                assertThat(catalogue.isGone(shard) && cluster.disk(name).exists(DATA.resolve("shards/" + shard)))
+                        .as("%s has files of the gone shard %d", name, shard)
+                        .isFalse();
+            }
+        }
+        cluster.verify();
+    }
+
+    private Outcome route(String node, String key) {
+        CompletableFuture<Outcome> outcome = new CompletableFuture<>();
+        Shards.of(cluster.node(node))
+                .router()
+                .submit(new Write().put(bytes(key), bytes(key)).command(Sender.ANONYMOUS), soon(), outcome::complete);
+        return outcome.join();
+    }
+
+    private ShardReply call(int shard, ShardRequest request) {
+        CompletableFuture<ShardReply> reply = new CompletableFuture<>();
+        Shards.of(cluster.node("a")).calls().call(shard, request, reply::complete);
+        return reply.join();
+    }
+
+    @Test
+    void twoMergesRunAtOnceAndTheirShardsAreDeleted() throws IOException {
+        begin(3, "g", "m", "t");
+        assertThat(cluster.catalogue().pins()).containsExactly(bytes("g"), bytes("m"), bytes("t"));
+        assertThat(route("b", "n/routed")).isInstanceOf(Outcome.Committed.class);
+        Job lower = merge("a", "g");
+        Job upper = merge("m", "t");
+        assertThat(List.of(awaitEnd(lower.number()), awaitEnd(upper.number())))
+                .map(Job::step)
+                .containsOnly(Step.DONE);
+        assertThat(cluster.catalogue().pins()).containsExactly(bytes("m"));
+        assertThat(route("b", "n/routed")).isInstanceOf(Outcome.Committed.class);
+        ShardList list = cluster.admin("c").list().join();
+        assertThat(list.shards()).map(ShardList.Shard::id).containsExactly(5, 6);
+        assertThat(list.retired()).map(ShardList.Retired::mergedInto).containsExactly(5, 5, 6, 6);
+
+        CompletableFuture<UserOutcome> users = new CompletableFuture<>();
+        UserChange change = new UserChange.Put("app", false, List.of(), UserChange.Put.ALWAYS, true);
+        cluster.node("a").users().change(change, new Sender(User.ADMIN_SECRET, 0, 0), soon(), users::complete);
+        assertThat(users.join().failure())
+                .as("a change of users does not wait for retired shards")
+                .isNull();
+
+        assertThat(awaitEnd(merge("a", "z").number()).step()).isEqualTo(Step.DONE);
+        restBriefly();
+        verifyAfterDeletion();
+        assertThat(cluster.catalogue().gone()).hasToString("[1-6]");
+        AttemptId attempt = new AttemptId(1, 1, 1);
+        assertThat(call(1, new ShardRequest.Ask(attempt))).isEqualTo(new ShardReply.Done(ShardRequest.Finish.ABORTED));
+        assertThat(call(2, new ShardRequest.Finish(attempt, 5))).isInstanceOf(ShardReply.Done.class);
+
+        cluster.stop(cluster.names);
+        cluster.start(cluster.names);
+        cluster.verify();
+        assertThat(Shards.of(cluster.node("b")).map().shards())
+                .map(ShardMap.Shard::id)
+                .containsExactly(7);
+    }
+
+    @Test
+    void onlyAnAcceptedMergeRaisesTheLevel() throws IOException {
+        cluster = new SimulatedCluster(3);
+        cluster.names.forEach(name -> cluster.maxLevels.put(name, Catalogue.LEVEL));
+        cluster.begin().enable();
+        split("g");
+        split("m");
+        assertThat(refusal(cluster.admin("b").merge(1, 2, SYSTEM, soon()))).hasMessageContaining("--max-level 8");
+
+        cluster.maxLevels.clear();
+        cluster.stop(cluster.names);
+        cluster.start(cluster.names);
+        cluster.verify();
+        assertThat(refusal(cluster.admin("b").merge(1, 3, SYSTEM, soon()))).hasMessageContaining("not neighbours");
+        assertThat(cluster.awaitLeader(0).level()).isEqualTo(Catalogue.LEVEL);
+        assertThat(cluster.catalogue().pins()).hasSize(2);
+
+        cluster.run("b", admin -> admin.merge(1, 2, SYSTEM, soon()));
+        assertThat(cluster.awaitLeader(0).level()).isEqualTo(ClusterLevel.VERSION_0_5);
+        cluster.verify();
+    }
+
+    /** Runs an action once, when the first node sees the next job at a step. That node's root waits meanwhile. */
+    private void atStep(Step step, Runnable action) {
+        long number = cluster.catalogue().nextJobNumber();
+        AtomicBoolean done = new AtomicBoolean();
+        cluster.onChange = catalogue -> {
+            Job job = catalogue.job(number);
+            if (job != null && job.step() == step && !done.getAndSet(true)) {
+                action.run();
+            }
+        };
+    }
+
+    @Test
+    void aNewLeaderOfTheRootContinuesAtEachStep() throws IOException {
+        begin(3);
+        restBriefly();
+        for (Step step : List.of(Step.COPY, Step.FLUSH, Step.WRITE, Step.LINK, Step.TRIM)) {
+            split("m");
+            long number = cluster.catalogue().nextJobNumber();
+            String leader = cluster.awaitLeader(0).transport().identity().node();
+            atStep(step, () -> cluster.cutPower(leader));
+            var _ = cluster.admin(leader.equals("a") ? "b" : "a").merge(shardWith("a"), shardWith("z"), SYSTEM, soon());
+            cluster.until(
+                    "the power is cut at " + step, () -> !cluster.withoutPower().isEmpty());
+            List<String> cut = cluster.restorePower(random);
+            assertThat(awaitEnd(number).step()).as("after a cut at %s", step).isEqualTo(Step.DONE);
+            cluster.start(cut);
+            verifyAfterDeletion();
+        }
+    }
+
+    @Test
+    void aMergeIsCancelledOrDoneAtEachStepAndOldOrdersChangeNothing() throws IOException {
+        begin(3);
+        restBriefly();
+        for (Step step : List.of(Step.COPY, Step.FLUSH, Step.WRITE, Step.LINK)) {
+            if (cluster.catalogue().listed().size() == 1) {
+                split("m");
+            }
+            long number = cluster.catalogue().nextJobNumber();
+            atStep(step, () -> {
+                var _ = cluster.admin("b").cancel(number, SYSTEM, soon());
+            });
+            Job job = awaitEnd(merge("a", "z").number());
+            boolean isDone = job.step() == Step.DONE;
+            assertThat(isDone || step != Step.LINK).as("a written merge stands").isTrue();
+            assertThat(cluster.catalogue().isGone(job.child())).isEqualTo(!isDone);
+            if (!isDone) {
+                assertOldOrdersGet(job, MergeStatus.State.CANCELLED);
+                Intake intake = cluster.awaitLeader(job.shard()).shardView().intake();
+                assertThat(requireNonNull(intake).isOpen()).isFalse();
+            }
+            verifyAfterDeletion();
+            assertThat(cluster.catalogue().listed()).hasSize(isDone ? 1 : 2);
+        }
+        assertThat(cluster.ended).as("some cancellation was in time").anyMatch(job -> job.step() == Step.CANCELLED);
+    }
+
+    @Test
+    void oldOrdersFindTheMergedShard() throws IOException {
+        begin(3, "m");
+        assertOldOrdersGet(awaitEnd(merge("a", "z").number()), MergeStatus.State.MERGED);
+        cluster.verify();
+    }
+
+    private void assertOldOrdersGet(Job job, MergeStatus.State state) {
+        for (Verb verb : Verb.values()) {
+            String leader =
+                    cluster.awaitLeader(job.shard()).transport().identity().node();
+            Order order = new Order.Merge(leader, job.shard(), verb, requireNonNull(job.merge()));
+            Peers peers = cluster.node("a").shards().peers();
+            byte[] answer = peers.tasks()
+                    .start(() -> peers.call(leader, ShardHost.NODE, order.message(), order, peers.at(soon())))
+                    .join();
+            assertThat(MergeStatus.decode(answer).state()).as("%s", verb).isEqualTo(state);
+        }
+    }
+
+    @Test
+    void aNodeSleepsUntilBothParentsAreGone() throws IOException {
+        begin(4, "m");
+        String sleeper = cluster.catalogue().nodes(1).stream()
+                .filter(node -> !node.equals("a"))
+                .findFirst()
+                .orElseThrow();
+        String spare = cluster.without(1);
+        atStep(Step.COPY, () -> cluster.cutPower(sleeper));
+        long number = cluster.catalogue().nextJobNumber();
+        var _ = merge("a", "z");
+        List<String> cut = cluster.restorePower(random);
+        int merged = awaitEnd(number).child();
+        restBriefly();
+        cluster.until(
+                "the list says why the parents stay",
+                () -> cluster.admin("a").list().join().retired().stream()
+                                .filter(retired -> retired.waiting().equals("shard 3 lacks a replica"))
+                                .count()
+                        == 2);
+        cluster.run("a", admin -> admin.move(merged, sleeper, spare, SYSTEM, soon()));
+        cluster.until(
+                "both parents are gone", () -> cluster.catalogue().retired().isEmpty());
+        cluster.putEverywhere("asleep");
+
+        cluster.start(cut);
+        assertThat(route(sleeper, "z/routed")).isInstanceOf(Outcome.Committed.class);
+        verifyAfterDeletion();
+        assertThat(cluster.node(sleeper).shards().reports()).isEmpty();
+        cluster.until("the node is ready", () -> cluster.node(sleeper).unready() == null);
+    }
+
+    @Test
+    void aBackupKeepsARetiredShard() throws IOException {
+        begin(3, "m");
+        var held = requireNonNull(cluster.node("c").shards().replica(2))
+                .store()
+                .state()
+                .hold("backup", true);
+        awaitEnd(merge("a", "z").number());
+        restBriefly();
+        cluster.until(
+                "only the held shard stays",
+                () -> cluster.admin("a").list().join().retired().stream()
+                        .map(ShardList.Retired::waiting)
+                        .toList()
+                        .equals(List.of("a backup or an archiver still needs it")));
+        held.close();
+        verifyAfterDeletion();
+    }
+}
