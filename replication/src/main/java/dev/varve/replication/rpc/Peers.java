@@ -264,8 +264,14 @@ public final class Peers {
      * @return at most one value
      */
     public <Q, A> Answers<A> inTurn(int shard, Rpc<Q, A> rpc, Q request, Deadline deadline, long millisEach) {
+        return inTurn(shard, directory.leader(shard), rpc, request, deadline, millisEach);
+    }
+
+    /** Like the other method, with a node in place of the leader. Keeping track of a leader costs messages. */
+    public <Q, A> Answers<A> inTurn(
+            int shard, @Nullable String first, Rpc<Q, A> rpc, Q request, Deadline deadline, long millisEach) {
         Answers<A> round = new Answers<>();
-        for (String node : candidates(shard, rpc)) {
+        for (String node : candidates(shard, first, rpc)) {
             try {
                 round.values.put(node, call(node, shard, rpc, request, deadline.atMost(millisEach)));
                 silent.remove(node);
@@ -287,13 +293,12 @@ public final class Peers {
     }
 
     /** The leader needs no message for its ReadIndex round. Otherwise the nodes spread their calls. */
-    private List<String> candidates(int shard, Rpc<?, ?> rpc) {
+    private List<String> candidates(int shard, @Nullable String first, Rpc<?, ?> rpc) {
         List<String> nodes = new ArrayList<>(directory.replicas(shard));
         Collections.rotate(nodes, node().hashCode() + shard);
-        String leader = directory.leader(shard);
-        if (leader != null) {
-            nodes.remove(leader);
-            nodes.addFirst(leader);
+        if (first != null) {
+            nodes.remove(first);
+            nodes.addFirst(first);
         }
         nodes.remove(node());
         nodes.sort(Comparator.comparing(silent::contains));

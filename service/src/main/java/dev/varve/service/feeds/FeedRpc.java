@@ -81,7 +81,8 @@ public record FeedRpc<Q, A>(Rpc<Q, Answer<A>> rpc) {
         Peers peers = logs.peers();
         ShardRevisions known = logs.revisions(shard);
         long millisEach = TIMEOUT_MILLIS + bytes / BYTES_PER_MILLI;
-        Peers.Answers<Answer<A>> round = peers.inTurn(shard, rpc, request, peers.in(Integer.MAX_VALUE), millisEach);
+        Peers.Answers<Answer<A>> round =
+                peers.inTurn(shard, known.lastNode, rpc, request, peers.in(Integer.MAX_VALUE), millisEach);
         Map.Entry<String, Answer<A>> given = round.values().firstEntry();
         if (given == null) {
             throw Refusal.ofAll(round.failures(), peers.node());
