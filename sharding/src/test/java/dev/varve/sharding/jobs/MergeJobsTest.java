@@ -110,12 +110,16 @@ class MergeJobsTest {
         cluster.verify();
     }
 
-    private Outcome route(String node, String key) {
+    private CompletableFuture<Outcome> submit(String node, String key) {
         CompletableFuture<Outcome> outcome = new CompletableFuture<>();
         Shards.of(cluster.node(node))
                 .router()
                 .submit(new Write().put(bytes(key), bytes(key)).command(Sender.ANONYMOUS), soon(), outcome::complete);
-        return outcome.join();
+        return outcome;
+    }
+
+    private Outcome route(String node, String key) {
+        return submit(node, key).join();
     }
 
     private ShardReply call(int shard, ShardRequest request) {
@@ -293,6 +297,37 @@ class MergeJobsTest {
         verifyAfterDeletion();
         assertThat(cluster.node(sleeper).shards().reports()).isEmpty();
         cluster.until("the node is ready", () -> cluster.node(sleeper).unready() == null);
+    }
+
+    @Test
+    void writesWaitInOrderUntilTheMapHasBothPartners() throws IOException {
+        begin(4, "m");
+        cluster.verify();
+        String lagging = cluster.without(1);
+        CompletableFuture<Boolean> resumed = new CompletableFuture<>();
+        Shards shards = Shards.of(cluster.node(lagging));
+        AtomicBoolean paused = new AtomicBoolean();
+        shards.onChange(() -> {
+            if (!paused.getAndSet(true)) { // This thread applies the entries of the root.
+                var _ = resumed.join();
+            }
+        });
+        List<CompletableFuture<Outcome>> writes;
+        try {
+            split("t");
+            assertThat(awaitEnd(merge("a", "m").number()).step()).isEqualTo(Step.DONE);
+            writes = List.of(submit(lagging, "b/routed"), submit(lagging, "b/routed"));
+            cluster.until("shard 1 has refused a write", () -> shards.map().isRetired(1));
+            assertThat(shards.map().shardWith(bytes("b")).id())
+                    .as("the map lacks the split of shard 2")
+                    .isEqualTo(1);
+        } finally {
+            resumed.complete(true);
+        }
+        assertThat(writes).map(CompletableFuture::join).hasOnlyElementsOfType(Outcome.Committed.class);
+        assertThat(writes)
+                .map(write -> ((Outcome.Committed) write.join()).revision())
+                .isSorted();
     }
 
     @Test
