@@ -21,6 +21,7 @@ import dev.varve.replication.node.InProcessCluster;
 import dev.varve.replication.node.Unbounded;
 import dev.varve.replication.raft.ReplicaNode;
 import dev.varve.replication.transfer.ByteRate;
+import dev.varve.replication.transport.CallHandler;
 import dev.varve.storage.Store;
 import dev.varve.storage.io.Environment;
 import dev.varve.testkit.SimulatedFileSystem;
@@ -30,6 +31,7 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -131,19 +133,33 @@ class ForwardedCommandsTest {
 
     private int[] ask(Awaited... commands) {
         List<byte[]> answer = new ArrayList<>();
-        forwarded.askedForProgress("b", ProgressCodec.encodeQuestion(List.of(commands)), answer::add);
+        forwarded.askedForProgress("b", ProgressCodec.encodeQuestion(List.of(commands)), replyTo(answer::add));
         return ProgressCodec.decodeAnswer(answer.getFirst(), commands.length);
     }
 
     private void forward(int number, Command command) {
         Command named = command.named(RequestId.ofNode(7, number, number));
-        forwarded.asked("b", CommandCodec.encode(new CommandCodec.Forwarded(2000, named)), answer -> {
+        forwarded.asked("b", CommandCodec.encode(new CommandCodec.Forwarded(2000, named)), replyTo(answer -> {
             Outcome outcome = CommandCodec.decodeAnswer(answer, named);
             told.add(number + " "
                     + (outcome instanceof Outcome.Failed failed
                             ? failed.failure().kind()
                             : "done"));
-        });
+        }));
+    }
+
+    private static CallHandler.Reply replyTo(Consumer<byte[]> caller) {
+        return new CallHandler.Reply() {
+            @Override
+            public void answer(byte[] body) {
+                caller.accept(body);
+            }
+
+            @Override
+            public void fail(String why) {
+                throw new AssertionError(why);
+            }
+        };
     }
 
     @Test

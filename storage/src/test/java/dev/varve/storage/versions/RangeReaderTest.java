@@ -56,7 +56,7 @@ class RangeReaderTest {
         byte[] indexKey = key(key);
         assertThat(versions.current()
                         .active()
-                        .add(indexKey, indexKey.length, kind, revision, position, 0, value.limit(), value, 0, 0, 0))
+                        .add(indexKey, indexKey.length, kind, revision, position, 0, value.limit(), value, 0, 0, 0, 0))
                 .isTrue();
     }
 
