@@ -149,9 +149,10 @@ final class Merges implements MergeOrders {
         HeldLock freeze = participant.freeze();
         if (retiresInto(leader.descriptor(), merged)) {
             order.answer(true);
-        } else if (freeze != null && retiresInto(freeze.retired, merged) && revision > freeze.revision) {
+        } else if (freeze != null && retiresInto(freeze.retired, merged)) {
+            // A merged shard that was recovered without its archive knows only a lower bound.
             participant.finish(
-                    new ShardRequest.Finish(freeze.attempt, revision),
+                    new ShardRequest.Finish(freeze.attempt, Math.max(revision, freeze.revision + 1)),
                     _ -> steps.locked(() -> confirmRetired(order, merged)));
         } else {
             order.ifStillLeading(() -> order.fail(new StoreException(

@@ -70,6 +70,7 @@ public final class QueryParameters {
     public static final String MAX_SHARD_BYTES = "max_shard_bytes";
     public static final String REPLACE_AFTER = "replace_after";
     public static final String REST = "rest";
+    public static final String EMPTY = "empty";
     public static final String CONFIRM = "confirm";
 
     // ---- Quotas ----

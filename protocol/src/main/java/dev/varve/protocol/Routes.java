@@ -77,6 +77,7 @@ public final class Routes {
     public static final String SHARDS_MERGE = "/v1/shards/merge";
     public static final String SHARDS_MOVE = "/v1/shards/move";
     public static final String SHARDS_RECOVER = "/v1/shards/recover";
+    public static final String SHARDS_RESTORE = "/v1/shards/restore";
     public static final String SHARDS_CANCEL = "/v1/shards/cancel";
 
     /** The settings of the balancer. */

@@ -172,7 +172,7 @@ class ShardsPageTest {
         KEYS.forEach(key -> succeed("put " + key + " " + key.repeat(200)));
 
         List<String> lines = new ArrayList<>(lines(PAGE, "Enable shards", "Keep keys together"));
-        lines.addAll(lines(BACKUPS, "Backups", "Somebody deleted the wrong prefix"));
+        lines.addAll(lines(BACKUPS, "Backups", "One shard is lost"));
         for (String line : lines) {
             succeed(line.startsWith("shards move") ? withNodesOfThisCluster(line) : line);
         }

@@ -125,15 +125,33 @@ final class ReplayedStore implements Closeable {
     static ReplayedStore open(
             ClusterPlan plan, int shard, Environment environment, Path path, ProgressListener listener)
             throws IOException {
-        ProgressListener progress = listener.about(ClusterPlan.name(shard));
-        List<Track> tracks = plan.tracks(shard);
+        return open(plan, plan.tracks(shard), plan::replay, environment, path, listener);
+    }
+
+    /** Replays the entries of one group. */
+    @FunctionalInterface
+    interface TrackReplay {
+        void into(Track track, StoreRestore store, ProgressListener progress) throws IOException;
+    }
+
+    /** @param tracks histories of one group that lead to the same state, the shortest first */
+    static ReplayedStore open(
+            ClusterPlan plan,
+            List<Track> tracks,
+            TrackReplay entries,
+            Environment environment,
+            Path path,
+            ProgressListener listener)
+            throws IOException {
+        ProgressListener progress =
+                listener.about(ClusterPlan.name(tracks.getFirst().shard()));
         for (int i = 0; ; i++) {
             Track track = tracks.get(i);
             OpenRepository repository = track.baseRepository();
             long archiveBytes = plan.archiveBytes(track);
             Replay replay = store -> {
                 progress.begin("Replaying the log", archiveBytes, ProgressListener.Unit.BYTES);
-                plan.replay(track, store, progress);
+                entries.into(track, store, progress);
                 return new Reached(plan.moment(), plan.micros(), plan.offsetMicros());
             };
             try {

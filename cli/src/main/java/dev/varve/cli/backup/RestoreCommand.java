@@ -13,6 +13,7 @@ import dev.varve.backup.restore.Restore;
 import dev.varve.backup.restore.RestoreOptions;
 import dev.varve.backup.restore.RestoreResult;
 import dev.varve.backup.restore.RestoredKeys;
+import dev.varve.backup.restore.ShardStaging;
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.ErrorMessage;
@@ -49,6 +50,7 @@ import picocli.CommandLine.TypeConversionException;
         },
         customSynopsis = {
             "varve restore [OPTIONS] REPOSITORY --data=DIR",
+            "       varve restore [OPTIONS] REPOSITORY --data=DIR --shard=ID",
             "       varve restore [OPTIONS] REPOSITORY --prefix=KEY --into=URL"
         },
         footer = {
@@ -56,12 +58,15 @@ import picocli.CommandLine.TypeConversionException;
             "Examples:",
             "  varve restore /mnt/backup --data /var/lib/varve --to 2026-12-23T10:00:00Z",
             "  varve restore /mnt/backup --data /var/lib/varve --nodes a,b,c --node-id b --restore-id friday",
+            "  varve restore /mnt/backup --data /var/lib/varve --shard 3",
             "  varve restore /mnt/backup --prefix orders/ --into http://127.0.0.1:8080"
         })
 public final class RestoreCommand implements Callable<Integer> {
 
     private static final List<String> OF_DATA =
-            List.of("--if-empty", "--drop-users", "--nodes", "--node-id", "--restore-id");
+            List.of("--if-empty", "--drop-users", "--nodes", "--node-id", "--restore-id", "--shard");
+    private static final List<String> OF_WHOLE =
+            List.of("--to", "--deadlines", "--if-empty", "--drop-users", "--nodes", "--node-id", "--restore-id");
     private static final List<String> OF_INTO =
             List.of("--prefix", "--all", "--overwrite", "--merge", "--as", "--list", "--yes", "--work-dir");
 
@@ -116,6 +121,14 @@ public final class RestoreCommand implements Callable<Integer> {
             paramLabel = "ID",
             description = "With --nodes: a word that is new for this restore, and the same on all machines.")
     private @Nullable String restoreId;
+
+    @Option(
+            names = "--shard",
+            paramLabel = "ID",
+            description = "With --data: restore only this shard, which has lost all replicas, up to the end of its"
+                    + " archive. DIR is that of a node of the cluster, which may run. The store waits there for 'varve"
+                    + " shards recover ID --from NODE --restored'.")
+    private @Nullable Integer shard;
 
     @Option(
             names = "--into",
@@ -200,7 +213,10 @@ public final class RestoreCommand implements Callable<Integer> {
         RestoreOptions options = new RestoreOptions(moment, deadlines, dropUsers);
         if (data != null && into == null) {
             refuse(OF_INTO, "--into");
-            return restoreStore(environment, data, options);
+            if (data.toString().isEmpty()) {
+                throw new Usage("--data is empty. Name the directory of the new store.");
+            }
+            return shard == null ? restoreStore(environment, data, options) : stageShard(environment, data, shard);
         }
         if (into != null && data == null) {
             refuse(OF_DATA, "--data");
@@ -232,9 +248,6 @@ public final class RestoreCommand implements Callable<Integer> {
     }
 
     private int restoreStore(Environment environment, Path directory, RestoreOptions options) throws IOException {
-        if (directory.toString().isEmpty()) {
-            throw new Usage("--data is empty. Name the directory of the new store.");
-        }
         NewCluster cluster = newCluster();
         RestoreReport report = new RestoreReport(console, output.format());
         if (ifEmpty && Restore.hasStore(environment, directory)) {
@@ -267,6 +280,32 @@ public final class RestoreCommand implements Callable<Integer> {
                 report.restored(result, options, later, environment.wallClock().instant());
                 console.out().flush();
             }
+        }
+        return ExitCode.OK;
+    }
+
+    private int stageShard(Environment environment, Path directory, int id) throws IOException {
+        for (String option : OF_WHOLE) {
+            if (spec.commandLine().getParseResult().hasMatchedOption(option)) {
+                throw new Usage(
+                        option + " does not work with --shard, which restores the end of the archive as it is.");
+            }
+        }
+        if (id <= 0) {
+            throw new Usage("--shard needs the id of a shard, which is 1 or more. If all nodes have lost the root,"
+                    + " restore the whole cluster.");
+        }
+        try (Repository objects = repository.repository(console, environment);
+                var _ = new Interruptible(console, "The restore is not finished. Repeat the command to continue it.")) {
+            OpenRepository open = OpenRepository.open(objects, repository.cipher(console, environment));
+            ShardStaging.Result result;
+            try (TaskProgress progress = new TaskProgress(console)) {
+                result = ShardStaging.run(open, environment, directory.toAbsolutePath(), id, progress);
+            }
+            var _ = Thread.interrupted(); // An interrupt could close standard output.
+            new RestoreReport(console, output.format())
+                    .staged(id, result, environment.wallClock().instant());
+            console.out().flush();
         }
         return ExitCode.OK;
     }

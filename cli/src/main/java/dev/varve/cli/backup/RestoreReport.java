@@ -8,6 +8,7 @@ import dev.varve.backup.restore.NewCluster;
 import dev.varve.backup.restore.RestoreOptions;
 import dev.varve.backup.restore.RestoreResult;
 import dev.varve.backup.restore.RestoredMoment;
+import dev.varve.backup.restore.ShardStaging;
 import dev.varve.cli.Console;
 import dev.varve.cli.OutputFormat;
 import java.io.IOException;
@@ -62,6 +63,25 @@ final class RestoreReport {
         }
         String accept = "give 'varve backup' the option --accept " + incarnation;
         print("next", share == null ? List.of(accept) : List.of(start(share.cluster()), accept));
+    }
+
+    void staged(int wanted, ShardStaging.Result result, Instant now) throws IOException {
+        if (json) {
+            Reports.printJson(console, out -> {
+                out.writeBooleanProperty("restored", true);
+                write(out, result.moment());
+                out.writeStringProperty("node", result.node());
+                out.writeNumberProperty("shard", result.shard());
+            });
+            return;
+        }
+        String node = Reports.text(result.node());
+        print("restored", List.of(describe(result.moment(), now)));
+        print(
+                "shard",
+                List.of(result.shard() + ", staged on node " + node
+                        + (result.shard() == wanted ? "" : ". The archive ends before shard " + wanted + " began")));
+        print("next", List.of("varve shards recover " + wanted + " --from " + node + " --restored"));
     }
 
     private static String shards(RestoreResult.Share share) {

@@ -40,6 +40,9 @@ final class RecoverAll {
     /** The children of running splits that get their replica only when their parent is recovered. */
     private final SortedSet<Integer> children = new TreeSet<>();
 
+    /** Those of them that a merge creates. */
+    private final Set<Integer> merged = new TreeSet<>();
+
     /** Why the cluster refuses to recover a group. Servers have no codes for the causes, so their words decide. */
     private final Map<Integer, String> refusals = new TreeMap<>();
 
@@ -70,6 +73,9 @@ final class RecoverAll {
                     && recoveries.containsKey(job.shard())
                     && refusals.remove(child) != null) {
                 children.add(child);
+                if (job.kind().equals("merge")) {
+                    merged.add(child);
+                }
             }
         }
         show();
@@ -147,8 +153,8 @@ final class RecoverAll {
                     Printable.line(String.join(" ", plan.lost()))));
             table.lines().forEach(console::say);
         }
-        children.forEach(child ->
-                console.say("A running split creates shard " + child + ". It is recovered too, if it gets no leader."));
+        children.forEach(child -> console.say("A running " + (merged.contains(child) ? "merge" : "split")
+                + " creates shard " + child + ". It is recovered too, if it gets no leader."));
         refusals.forEach((id, why) -> console.say("Shard " + id + " is left out. " + why));
     }
 
@@ -240,8 +246,9 @@ final class RecoverAll {
         String open = names.getOrDefault(false, "");
         List<String> sentences = new ArrayList<>();
         if (!lost.isEmpty()) {
-            sentences.add("No running node can recover " + lost + ". Start a node that has the data, or restore a"
-                    + " backup; see docs/operations/restore-shards.md.");
+            sentences.add(
+                    "No running node can recover " + lost + ". Start a node that has the data, or restore a"
+                            + " backup. 'varve restore --shard' restores a shard alone; see docs/operations/restore-shards.md.");
         }
         if (!open.isEmpty() || lost.isEmpty()) {
             sentences.add("No leader is confirmed for " + (open.isEmpty() ? "the recovered groups" : open)

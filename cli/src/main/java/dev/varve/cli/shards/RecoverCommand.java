@@ -10,6 +10,7 @@ import dev.varve.cli.Printable;
 import dev.varve.cli.Usage;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ShardRecovery;
+import dev.varve.protocol.ShardRestore;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
 import java.util.Set;
@@ -28,6 +29,7 @@ import picocli.CommandLine.Parameters;
             "Recovers a shard whose majority is lost for good, from one of its replicas.",
             "That replica becomes the only voter, and writes that it lacks are lost. The command says what can be lost,"
                     + " and asks before it changes anything. Read docs/operations/shard-troubles.md first.",
+            "A shard that has lost all replicas needs --restored or --empty.",
             "-o json prints the recovery. With --all it prints the recoveries, and the shards without a leader."
         })
 final class RecoverCommand implements Callable<Integer> {
@@ -43,7 +45,7 @@ final class RecoverCommand implements Callable<Integer> {
     @Parameters(arity = "0..1", paramLabel = "SHARD", description = "The id of the shard, or 0 for the root.")
     private @Nullable String shard;
 
-    @Option(names = "--from", paramLabel = "NODE", description = "The node that has the replica.")
+    @Option(names = "--from", paramLabel = "NODE", description = "The node that has the replica, or gets the new one.")
     private @Nullable String from;
 
     @Option(
@@ -51,6 +53,17 @@ final class RecoverCommand implements Callable<Integer> {
             description = "Recover the root and each shard that has lost its majority, from its best replica. After an"
                     + " interruption, run the command again.")
     private boolean all;
+
+    @Option(
+            names = "--restored",
+            description = "No replica is left: use the store that 'varve restore --shard' has put on the node.")
+    private boolean restored;
+
+    @Option(
+            names = "--empty",
+            description = "No replica is left: give up all keys of the shard. A shard that has been merged is only"
+                    + " removed, and needs no --from.")
+    private boolean empty;
 
     @Option(names = "--dry-run", description = "Only check the recovery, and say what can be lost.")
     private boolean dryRun;
@@ -64,7 +77,12 @@ final class RecoverCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        if (all && shard == null && from == null) {
+        if (restored || empty) {
+            if (all || shard == null || (restored && (empty || from == null))) {
+                throw new Usage("Give a shard, --from NODE, and either --restored or --empty.");
+            }
+            return recoverLost(ShardChange.shardId(shard));
+        } else if (all && shard == null && from == null) {
             return recoverAll();
         } else if (all || shard == null || from == null) {
             throw new Usage("Give either a shard and --from NODE, or --all.");
@@ -126,14 +144,39 @@ final class RecoverCommand implements Callable<Integer> {
         return ExitCode.OK;
     }
 
+    private int recoverLost(int id) throws IOException {
+        ShardRestore restore;
+        try (VarveClient client = connection.connect()) {
+            ShardClient shards = new ShardClient(client, console, connection.timeout());
+            requireRoot(shards, id);
+            restore = shards.restore(id, from, empty, false);
+            RestoreWords.warnings(restore).forEach(console::say);
+            if (!dryRun) {
+                confirm(name(id));
+                console.say("Recovering " + name(id) + "...");
+                restore = shards.restore(id, restore.from(), empty, true);
+            }
+        }
+        console.println(
+                output.format() == OutputFormat.TABLE
+                        ? RestoreWords.result(restore)
+                        : Printable.json(restore.toJson().strip()));
+        return ExitCode.OK;
+    }
+
     private ShardRecovery check(ShardClient shards, int id, String node) {
         if (id == 0) {
             announceCheckOfRoot(shards, console);
-        } else if (shards.rootLacksLeader()) {
+        }
+        requireRoot(shards, id);
+        return shards.recover(id, node, false);
+    }
+
+    private static void requireRoot(ShardClient shards, int id) {
+        if (id != 0 && shards.rootLacksLeader()) {
             throw new Failure("The root has no leader, so shard " + id + " cannot be recovered yet. Start most of the"
                     + " root's voters, or recover it first with 'varve shards recover 0'. Nothing was changed.");
         }
-        return shards.recover(id, node, false);
     }
 
     /** Without a leader, a node cannot confirm that a user is still an administrator. Its own secret works. */

@@ -11,6 +11,7 @@ import dev.varve.cli.Shell;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardRecovery;
+import dev.varve.protocol.ShardRestore;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShardStatus.Node;
 import dev.varve.protocol.ShardStatus.Replica;
@@ -309,6 +310,27 @@ class ShardsCommandTest {
                 .isZero();
         assertThat(shell.out()).startsWith("Shard 2 is recovered from node c");
         assertThat(changes).endsWith("POST /v1/shards/recover?shard=2&from=c&confirm=true");
+    }
+
+    @Test
+    void theRecoveryOfALostShardShowsTheEndOfItsArchiveAndAsks() {
+        changeAnswer =
+                new ShardRestore(3, "c", 1, 1, Instant.parse("2026-12-30T03:12:07.250Z"), true, null, false).toJson();
+        assertThat(shell.run("shards", "recover", "3", "--restored")).isEqualTo(ExitCode.USAGE);
+        assertThat(shell.run("shards", "recover", "3", "--from=c", "--restored", "--empty"))
+                .isEqualTo(ExitCode.USAGE);
+        assertThat(shell.run("shards", "recover", "--all", "--empty")).isEqualTo(ExitCode.USAGE);
+        assertThat(changes).isEmpty();
+        assertThat(shell.run("shards", "recover", "3", "--from=c", "--restored"))
+                .isEqualTo(ExitCode.USAGE);
+        assertThat(shell.err())
+                .contains("archive of shard 1", "2026-12-30T03:12:07Z", "half done", "lacks a part", "--yes");
+        assertThat(changes).containsOnly("POST /v1/shards/restore?shard=3&from=c");
+
+        changeAnswer = new ShardRestore(2, null, 1, null, null, false, 3, true).toJson();
+        assertThat(shell.run("shards", "recover", "2", "--empty", "--yes")).isZero();
+        assertThat(shell.out()).isEqualTo("Shard 2 is removed.\n");
+        assertThat(changes).endsWith("POST /v1/shards/restore?shard=2&empty=true&confirm=true");
     }
 
     @Test

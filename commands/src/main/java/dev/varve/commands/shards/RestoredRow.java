@@ -45,6 +45,11 @@ public final class RestoredRow {
         return frames.add(FrameKind.PUT, frames.frames() == 0, Frames.SYSTEM, key, value.array());
     }
 
+    /** Returns the voters by which the catalogue awaits a restored replica on a node. */
+    public static List<String> awaiting(String node) {
+        return List.of(node + NO_MEMBER);
+    }
+
     /** Returns whether the catalogue's voters of a shard are still those that a restore has written. */
     public static boolean isAwaited(List<String> voters) {
         return voters.size() == 1 && voters.getFirst().endsWith(NO_MEMBER);

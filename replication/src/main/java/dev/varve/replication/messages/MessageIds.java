@@ -113,11 +113,20 @@ public final class MessageIds {
     /** Asks a replica of a merge's source for a page. */
     public static final int MERGE_PAGE = 112;
 
+    /** Asks a node for the descriptors that it knows of a shard and its relatives. */
+    public static final int SHARD_DESCRIPTORS = 113;
+
+    /** Asks a node for its restored store of a shard that has lost all replicas. */
+    public static final int SHARD_STAGED = 114;
+
+    /** Orders a node to make the new replica of such a shard. */
+    public static final int SHARD_REBIRTH = 115;
+
     /**
      * The highest number that a node answers, which it reports in its status. Nodes of 0.4.0 report {@link #PROGRESS},
      * but also answer the messages of shards up to {@link #SHARD_COMPARE}.
      */
-    public static final int NEWEST = MERGE_PAGE;
+    public static final int NEWEST = SHARD_REBIRTH;
 
     /** The highest number that nodes answer that do not report one. */
     public static final int NEWEST_UNREPORTED = RELEASE;

@@ -30,6 +30,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -448,6 +449,49 @@ public final class ShardHost {
             }
             last.recover(epoch, member, newMember);
         });
+    }
+
+    /** Returns the store that a restore has staged here for a lost shard, or null. Waits for the disk. */
+    public LostShards.@Nullable Archive staged(int shard) {
+        AtomicReference<LostShards.@Nullable Archive> found = new AtomicReference<>();
+        StoreException failure =
+                carryOut(shard, "restore", _ -> found.set(lostShards().archive(shard)));
+        if (failure != null) {
+            throw failure;
+        }
+        return found.get();
+    }
+
+    /**
+     * Gives a shard that has lost all replicas a new one, as the only voter of a higher epoch. This node's old replica
+     * is deleted. That cannot be taken back. May be repeated. Never blocks.
+     *
+     * @param callback receives null once the replica is durable, or why it may not be
+     */
+    public void rebirth(LostShards.Rebirth rebirth, Consumer<@Nullable StoreException> callback) {
+        int shard = rebirth.shard().id();
+        order(shard, "restore", callback, view -> {
+            HostedShard hosted = shards.get(shard);
+            ReplicatedStore last = lastReplica(shard);
+            if (hosted != null && last == null && !hosted.cannotOpen()) {
+                throw new StoreException(Kind.OVERLOADED, "node '" + node() + "' has not opened its replica");
+            } else if (last != null && last.raft().epoch() >= rebirth.epoch()) {
+                return;
+            }
+            try {
+                if (hosted != null) {
+                    hosted.close();
+                }
+                lostShards().enter(rebirth, LostShards.Root.of(node(), view));
+            } finally {
+                shards.remove(shard);
+                start(shard, true);
+            }
+        });
+    }
+
+    private LostShards lostShards() {
+        return new LostShards(node.environment(), node.directories());
     }
 
     /** Called when some replica of the root has an epoch. Returns whether this node therefore gives up its own. */

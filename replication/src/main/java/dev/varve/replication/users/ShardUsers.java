@@ -12,6 +12,7 @@ import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.UserRows;
@@ -85,6 +86,12 @@ public final class ShardUsers {
         this.root = root;
         state.users().listen(this::read);
         read();
+    }
+
+    /** Adds the row with a revision of the root to a client write. */
+    public static FrameEncoder addRow(FrameEncoder frames, long rootRevision) {
+        byte[] value = ByteBuffer.allocate(Long.BYTES).putLong(rootRevision).array();
+        return frames.add(FrameKind.PUT, frames.frames() == 0, Frames.SYSTEM, KEY, value);
     }
 
     private void read() {
@@ -180,9 +187,8 @@ public final class ShardUsers {
             return;
         }
         proposed = Math.max(proposed, Math.max(wanted, present));
-        byte[] value = ByteBuffer.allocate(Long.BYTES).putLong(proposed).array();
-        Command change = Command.changeUsers(
-                frames -> frames.add(FrameKind.PUT, frames.frames() == 0, Frames.SYSTEM, KEY, value), Sender.SYSTEM);
+        long row = proposed;
+        Command change = Command.changeUsers(frames -> addRow(frames, row), Sender.SYSTEM);
         requests.decide(change, outcome -> callback.accept(outcome instanceof Outcome.Committed));
     }
 }

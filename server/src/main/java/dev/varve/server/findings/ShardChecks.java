@@ -157,8 +157,7 @@ final class ShardChecks {
                             + (silent.isEmpty()
                                     ? "Put back an old disk."
                                     : "Start " + String.join(", ", silent) + ", or repair the network there.")
-                            + " If all replicas are lost for good, restore a backup; see"
-                            + " docs/operations/restore-shards.md.");
+                            + " If all replicas are lost for good, " + restoreAlone(shard.id()));
         } else if (2 * empty.size() >= voters.size()) {
             return List.of(
                     cause,
@@ -173,6 +172,11 @@ final class ShardChecks {
                                 : "Check the disk of " + String.join(", ", failed) + ", and restart the server there. ")
                         + "Most replicas of a shard must run; 'varve shards list' shows them. If they are lost for"
                         + " good, see 'varve help shards recover'.");
+    }
+
+    private static String restoreAlone(@Nullable Integer shard) {
+        return "restore a backup of this shard with 'varve restore REPOSITORY --shard " + shard
+                + " --data DIR'; see docs/operations/restore-shards.md.";
     }
 
     private static List<String> nodesIn(List<Replica> replicas, String state) {
@@ -421,7 +425,7 @@ final class ShardChecks {
                         + (job.shard() == 0 ? "the root" : "shard " + job.shard())
                         + ", and check their disks. If they are lost for good, run 'varve shards recover " + job.child()
                         + " --from NODE'. If no node has a replica, as after a recovery by version 0.4.0, start a"
-                        + " lost node with its data, or restore a backup.");
+                        + " lost node with its data, or " + restoreAlone(job.child()));
     }
 
     private static Finding job(ShardJob job, Duration age) {

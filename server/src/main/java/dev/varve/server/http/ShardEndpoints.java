@@ -1,6 +1,7 @@
 package dev.varve.server.http;
 
 import static dev.varve.protocol.QueryParameters.CONFIRM;
+import static dev.varve.protocol.QueryParameters.EMPTY;
 import static dev.varve.protocol.QueryParameters.FROM;
 import static dev.varve.protocol.QueryParameters.ID;
 import static dev.varve.protocol.QueryParameters.JOB;
@@ -56,6 +57,8 @@ final class ShardEndpoints {
                     .only(ID, TIMEOUT),
             Endpoint.task(Routes.SHARDS_RECOVER, "POST", ShardEndpoints::recover)
                     .only(SHARD, FROM, CONFIRM, TIMEOUT),
+            Endpoint.task(Routes.SHARDS_RESTORE, "POST", ShardEndpoints::restore)
+                    .only(SHARD, FROM, EMPTY, CONFIRM, TIMEOUT),
             Endpoint.task(Routes.SHARDS_KEPT, "PUT", parameters -> keep(parameters, true))
                     .only(PREFIX, PREFIX64, TIMEOUT),
             Endpoint.task(Routes.SHARDS_KEPT, "DELETE", parameters -> keep(parameters, false))
@@ -127,6 +130,22 @@ final class ShardEndpoints {
                         .shards()
                         .recover(request.caller(), shard, from, confirmed, request.deadlineNanos()),
                 recovery -> connection.json(request, AnswerWriter.utf8(recovery.toJson())));
+    }
+
+    private static Endpoint.Handler restore(Parameters parameters) {
+        int shard = number(SHARD, parameters.text(SHARD));
+        String from = parameters.optionalText(FROM);
+        boolean isEmpty = parameters.flag(EMPTY);
+        boolean confirmed = parameters.flag(CONFIRM);
+        return (connection, request, body) -> await(
+                connection,
+                request,
+                connection
+                        .server()
+                        .admin()
+                        .shards()
+                        .restore(request.caller(), shard, from, isEmpty, confirmed, request.deadlineNanos()),
+                restore -> connection.json(request, AnswerWriter.utf8(restore.toJson())));
     }
 
     private static Endpoint.Handler keep(Parameters parameters, boolean kept) {

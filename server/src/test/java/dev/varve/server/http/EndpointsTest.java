@@ -135,6 +135,7 @@ class EndpointsTest {
                         entry("POST /v1/shards/merge", Permission.ADMIN),
                         entry("POST /v1/shards/move", Permission.ADMIN),
                         entry("POST /v1/shards/recover", Permission.ADMIN),
+                        entry("POST /v1/shards/restore", Permission.ADMIN),
                         entry("POST /v1/shards/cancel", Permission.ADMIN),
                         entry("POST /v1/shards/balancer", Permission.ADMIN),
                         entry("PUT /v1/shards/drained", Permission.ADMIN),

@@ -47,6 +47,7 @@ class RouteRightsTest {
             entry("POST /v1/admin/events/restores", "?prefix=k&to=2026-01-01T00:00:00Z"),
             entry("POST /v1/shards/move", "?shard=1&to=n2"),
             entry("POST /v1/shards/recover", "?shard=1&from=n2"),
+            entry("POST /v1/shards/restore", "?shard=1&from=n2"),
             entry("PUT /v1/shards/drained", "?id=n2"),
             entry("DELETE /v1/shards/drained", "?id=n2"),
             entry("POST /v1/shards/cancel", "?job=1"),

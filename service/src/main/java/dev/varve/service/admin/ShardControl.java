@@ -1,9 +1,12 @@
 package dev.varve.service.admin;
 
+import dev.varve.commands.shards.Merge;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardRecovery;
+import dev.varve.protocol.ShardRestore;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShownKey;
+import dev.varve.replication.node.LostShards;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
@@ -14,6 +17,7 @@ import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.jobs.BalancerChange;
 import dev.varve.sharding.jobs.BalancerReport;
+import dev.varve.sharding.jobs.LossPlan;
 import dev.varve.sharding.jobs.ShardList;
 import java.time.Duration;
 import java.time.Instant;
@@ -149,6 +153,23 @@ public final class ShardControl {
                         confirmed));
     }
 
+    /**
+     * Recovers a shard that has no usable replica, from a restored store or without keys. Answers when it has a leader.
+     *
+     * @param confirmed false to only check the recovery
+     */
+    public CompletableFuture<ShardRestore> restore(
+            Caller caller, int shard, @Nullable String from, boolean isEmpty, boolean confirmed, long deadlineNanos) {
+        caller.require(Permission.ADMIN);
+        return audited(
+                caller,
+                confirmed ? "shards-restore" : "shards-restore-check",
+                "shard " + shard + (from == null ? "" : " on " + from)
+                        + (isEmpty ? " without keys" : " from its archive"),
+                shards.admin().recoverLost(shard, from, isEmpty, confirmed, caller.sender(), deadlineNanos),
+                plan -> of(plan, confirmed));
+    }
+
     /** Forbids splits inside a prefix, or allows them again. The result repeats {@code kept}. */
     public CompletableFuture<Boolean> keep(Caller caller, byte[] prefix, boolean kept, long deadlineNanos) {
         caller.require(Permission.ADMIN);
@@ -234,6 +255,20 @@ public final class ShardControl {
                         .map(old ->
                                 new ShardStatus.Retired(of(old.shard()), old.mergedInto(), unlessEmpty(old.waiting())))
                         .toList());
+    }
+
+    private static ShardRestore of(LossPlan plan, boolean recovered) {
+        LostShards.Archive archive = plan.archive();
+        Merge merge = plan.row().descriptor().mergedInto();
+        return new ShardRestore(
+                plan.row().id(),
+                plan.node(),
+                plan.row().epoch(),
+                archive == null ? null : archive.descriptor().id(),
+                archive == null ? null : time(archive.lastMicros()),
+                plan.isPartial(),
+                merge == null ? null : merge.merged(),
+                recovered);
     }
 
     private static ShardStatus.Node of(ShardList.Node node) {

@@ -240,6 +240,9 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
             case "shards-recover" ->
                 (isDone ? "Recovered " : "Began to recover ") + target.replaceFirst("^shard 0 ", "the root ")
                         + ". Writes that only the lost replicas had are lost.";
+            case "shards-restore" ->
+                (isDone ? "Recovered " : "Began to recover ") + target
+                        + ". Writes that only the lost replicas had are lost.";
             case "shards-drain" -> "The drain of " + target + " was begun.";
             case "shards-drain-stop" -> "The drain of " + target + " was stopped.";
             case "shards-balancer" -> "The settings of the balancer were changed: " + target + ".";
@@ -249,7 +252,7 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
             draft("shard", action.substring("shards-".length()))
                     .by(user)
                     .about(null, target)
-                    .warningIf(!isDone || action.equals("shards-recover"))
+                    .warningIf(!isDone || action.equals("shards-recover") || action.equals("shards-restore"))
                     .record(message + (isDone ? "" : " The request ended before its outcome was known."));
         }
     }

@@ -14,10 +14,11 @@ import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.CatalogueRows;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.MapKeeper;
-import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.JobHandlers;
+import dev.varve.sharding.jobs.KnownShards;
 import dev.varve.sharding.jobs.Order;
 import dev.varve.sharding.jobs.RecoveryCheck;
 import dev.varve.sharding.jobs.RecoveryPlan;
@@ -34,6 +35,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -67,7 +69,7 @@ final class Recovery {
             Rpc.of(MessageIds.SHARD_RECOVERY, Codec.ofFields(Recovery::write, Recovery::read), Codec.BYTES.orFailure());
 
     private static final byte[] NOTHING = {};
-    private static final long ANSWER_MILLIS = 3000;
+    static final long ANSWER_MILLIS = 3000;
 
     /** By this time the survivor of a claim has restarted, and the check refuses a second recovery. */
     private static final long CLAIM_MILLIS = 30_000;
@@ -77,6 +79,7 @@ final class Recovery {
     private final MapKeeper keeper;
     private final JobHandlers jobs;
     private final JobRequests requests;
+    private final DescriptorSearch search;
     private final RandomGenerator random;
 
     /** The last claim to the root that this node has granted. Guarded by the monitor. */
@@ -84,8 +87,11 @@ final class Recovery {
 
     private record Grant(Question.Claim claim, Deadline end) {}
 
-    /** A plan, with the nodes that have a replica of its group. */
-    private record Found(RecoveryPlan plan, Set<String> nodes) {}
+    /** A plan, with the new row of its group and the nodes that have a replica. */
+    private record Found(RecoveryPlan plan, Catalogue.Listed row, Set<String> nodes) {}
+
+    /** @param survivors the usable replicas of a group, by their nodes */
+    record Inspection(Map<String, Survivor> survivors, Set<String> answering) {}
 
     Recovery(ShardHost host, MapKeeper keeper, JobHandlers jobs, JobRequests requests, RandomGenerator random) {
         this.host = host;
@@ -93,8 +99,13 @@ final class Recovery {
         this.keeper = keeper;
         this.jobs = jobs;
         this.requests = requests;
+        this.search = new DescriptorSearch(host, keeper);
         this.random = random;
         host.serve(CALL, question -> peers.tasks().startOnDisk(() -> answer(question)));
+    }
+
+    DescriptorSearch search() {
+        return search;
     }
 
     /** See {@link ShardAdmin#recover}. Waits. */
@@ -103,31 +114,57 @@ final class Recovery {
             throw RequestCheck.invalid(
                     "a recovery must name its node", "Check it first, and then name the node of that plan");
         }
-        Found found = plan(shard, from, sender, JobRequests.patience(deadline));
-        if (confirmed) {
+        while (true) {
+            Deadline patience = JobRequests.patience(deadline);
+            Found found = patiently(patience, () -> plan(shard, from, sender, patience));
+            if (!confirmed) {
+                return found.plan;
+            }
             Survivor survivor = found.plan.survivor();
-            String member = MessageIds.newMember(survivor.node(), random);
+            String member = found.row.voters().getFirst();
             int epoch = found.plan.epoch();
             if (shard == Descriptor.ROOT) {
                 claim(new Question.Claim(epoch, survivor.node()), found.nodes);
-            } else {
-                Catalogue.Listed row = new Catalogue.Listed(survivor.descriptor(), List.of(member), epoch);
-                var _ = requests.send(new Request.Wish.Recover(row), sender, deadline);
+            } else if (!reserve(found.row, sender, deadline)) {
+                continue;
             }
+            Order order = new Order.Recover(survivor.node(), shard, epoch, survivor.member(), member);
             // The last attempt must end before the deadline, so that the operator learns what is missing.
-            enter(
-                    new Order.Recover(survivor.node(), shard, epoch, survivor.member(), member),
+            awaitLeader(
+                    shard,
+                    epoch,
                     shard == Descriptor.ROOT ? found.nodes : Set.of(survivor.node()),
+                    () -> peers.call(order.node(), ShardHost.NODE, Order.CALL, order, peers.in(ANSWER_MILLIS)),
                     deadline.minus(ANSWER_MILLIS));
+            return found.plan;
         }
-        return found.plan;
     }
 
-    private Found plan(int shard, @Nullable String from, Sender sender, Deadline patience) {
+    /** Has the row of a shard written. Returns false if a merge had to end first, so that the plan is out of date. */
+    boolean reserve(Catalogue.Listed row, Sender sender, Deadline deadline) {
+        byte[] answer = requests.send(new Request.Wish.Recover(row), sender, deadline);
+        if (answer.length == 0) {
+            return true;
+        }
+        Job merge = CatalogueRows.readJob(new BodyReader(answer));
+        Backoff backoff = new Backoff(deadline.minus(ANSWER_MILLIS));
+        for (Job now = merge;
+                now != null && now.isUnwritten();
+                now = keeper.catalogue().job(merge.number())) {
+            backoff.pauseOrThrow(new StoreException(
+                    Kind.BLOCKED,
+                    "shard " + merge.shard() + " has not cancelled job " + merge.number() + " yet, which merges it with"
+                            + " shard " + row.id() + ". Repeat the command when 'varve shards list' shows its end"));
+        }
+        return false;
+    }
+
+    /** Repeats a check whose refusal may end by itself. */
+    static <T> T patiently(Deadline patience, Supplier<T> check) {
         Backoff backoff = new Backoff(patience);
         while (true) {
             try {
-                return planOnce(shard, from, sender, patience);
+                return check.get();
             } catch (StoreException e) {
                 if (e.kind() != Kind.OVERLOADED && e.kind() != Kind.NO_LEADER) {
                     throw e;
@@ -137,28 +174,39 @@ final class Recovery {
         }
     }
 
-    private Found planOnce(int shard, @Nullable String from, Sender sender, Deadline patience) {
+    private Found plan(int shard, @Nullable String from, Sender sender, Deadline patience) {
         peers.tasks().runOnDisk(() -> jobs.checkRights(sender));
         // The plan for a whole cluster is made before its root is recovered.
         boolean isPreview = from == null && Survey.root(host).leader() == null;
         if (shard != Descriptor.ROOT && !isPreview && keeper.catalogue().isEnabled()) {
             awaitRoot(patience);
         }
-        ShardMap map = keeper.map();
-        // A recovered root promotes its learners, and lacks each of them for a moment.
-        List<String> nodes = Stream.concat(jobs.survey().members().stream(), map.nodes(shard).stream())
-                .distinct()
-                .toList();
+        Catalogue catalogue = keeper.catalogue();
+        List<String> nodes = nodes(shard);
         // A root without a leader may have yet to apply the rows of the newest shards.
-        RecoveryCheck.checkBasics(isPreview ? Descriptor.ROOT : shard, from, map.catalogue(), nodes);
-        Map<String, Survivor> survivors = inspect(nodes, shard);
+        RecoveryCheck.checkBasics(isPreview ? Descriptor.ROOT : shard, from, catalogue, nodes);
+        Inspection replicas = inspect(nodes, shard);
+        Map<String, Survivor> survivors = replicas.survivors;
         String chosen = from == null ? RecoveryCheck.best(survivors, host.node()) : from;
-        return new Found(
-                RecoveryCheck.plan(shard, chosen, survivors, children(shard, map, nodes), map.catalogue()),
-                survivors.keySet());
+        KnownShards known = search.ask(replicas.answering, shard).known(); // Older nodes know no merge.
+        RecoveryPlan plan = RecoveryCheck.plan(
+                shard, chosen, survivors, children(shard, known, catalogue, nodes), known.mergeOf(shard), catalogue);
+        String member = MessageIds.newMember(plan.survivor().node(), random);
+        Catalogue.Listed row = new Catalogue.Listed(plan.survivor().descriptor(), List.of(member), plan.epoch());
+        if (shard != Descriptor.ROOT && from != null) {
+            jobs.survey().checkRecovery(row);
+        }
+        return new Found(plan, row, survivors.keySet());
     }
 
-    private void awaitRoot(Deadline patience) {
+    /** Returns the nodes that may have a replica. A recovered root lacks each learner while it promotes it. */
+    List<String> nodes(int shard) {
+        return Stream.concat(jobs.survey().members().stream(), keeper.map().nodes(shard).stream())
+                .distinct()
+                .toList();
+    }
+
+    void awaitRoot(Deadline patience) {
         try {
             var _ = Tasks.join(requests.current(patience));
         } catch (StoreException e) {
@@ -171,24 +219,25 @@ final class Recovery {
     }
 
     /** The child of a running split counts once the job has seen the split, or a node has the child. */
-    private Set<Integer> children(int shard, ShardMap map, List<String> nodes) {
+    private Set<Integer> children(int shard, KnownShards known, Catalogue catalogue, List<String> nodes) {
         Set<Integer> children = new TreeSet<>();
-        ShardMap.Shard known = map.shard(shard);
-        if (known != null) {
-            known.descriptor().children().forEach(child -> children.add(child.id()));
+        Descriptor descriptor = known.descriptor(shard);
+        if (descriptor != null) {
+            descriptor.children().forEach(child -> children.add(child.id()));
         }
-        Job job = map.catalogue().jobOf(shard);
-        if (job != null && job.child() != 0 && job.child() != shard) {
-            boolean isSeen = job.step() != Job.Step.FLUSH && job.step() != Job.Step.WRITE;
-            if (isSeen || !inspect(nodes, job.child()).isEmpty()) {
+        Job job = catalogue.jobOf(shard);
+        if (job != null && job.child() != 0 && job.shard() == shard) {
+            boolean isSeen =
+                    job.step() != Job.Step.COPY && job.step() != Job.Step.FLUSH && job.step() != Job.Step.WRITE;
+            if (isSeen || !inspect(nodes, job.child()).survivors.isEmpty()) {
                 children.add(job.child());
             }
         }
         return children;
     }
 
-    /** Returns the usable replicas of a group by their nodes. Fails while one is being opened. */
-    private Map<String, Survivor> inspect(Collection<String> nodes, int shard) {
+    /** Asks some nodes for their replicas of a group. Fails while one is being opened. */
+    Inspection inspect(Collection<String> nodes, int shard) {
         Peers.Answers<byte[]> answers =
                 peers.all(nodes, ShardHost.NODE, CALL, new Question.Inspect(shard), peers.in(ANSWER_MILLIS));
         answers.failures().forEach((node, failure) -> {
@@ -203,7 +252,7 @@ final class Recovery {
                 found.put(node, Survivor.decode(body));
             }
         });
-        return found;
+        return new Inspection(found, answers.values().keySet());
     }
 
     /** All claimants ask in the order of the names, so one of them gets all nodes. */
@@ -217,27 +266,27 @@ final class Recovery {
         }
     }
 
-    /** Repeats the order until the survivor leads, and some nodes are in its epoch. */
-    private void enter(Order.Recover order, Set<String> awaited, Deadline deadline) {
+    /** Repeats an order until some nodes are in an epoch, and one of them leads. */
+    void awaitLeader(int shard, int epoch, Set<String> awaited, Runnable order, Deadline deadline) {
         Backoff backoff = new Backoff(deadline);
         while (true) {
             try {
-                var _ = peers.call(order.node(), ShardHost.NODE, Order.CALL, order, peers.in(ANSWER_MILLIS));
-                Map<String, Survivor> now = inspect(awaited, order.shard());
+                order.run();
+                Map<String, Survivor> now = inspect(awaited, shard).survivors;
                 for (String node : awaited) {
                     Survivor replica = now.get(node);
-                    if (replica == null || replica.epoch() < order.epoch()) {
+                    if (replica == null || replica.epoch() < epoch) {
                         throw new StoreException(Kind.NO_LEADER, "node '" + node + "' is not in the new epoch yet");
                     }
                 }
                 if (now.values().stream().anyMatch(Survivor::leads)) {
                     return;
                 }
-                throw new StoreException(Kind.NO_LEADER, "node '" + order.node() + "' does not lead yet");
+                throw new StoreException(Kind.NO_LEADER, "its replica does not lead yet");
             } catch (StoreException e) {
                 backoff.pauseOrThrow(new StoreException(
                         Kind.OUTCOME_UNKNOWN,
-                        "the recovery of " + RecoveryCheck.name(order.shard()) + " was ordered, but has not ended: "
+                        "the recovery of " + RecoveryCheck.name(shard) + " was ordered, but has not ended: "
                                 + e.getMessage().replaceFirst("; nothing was changed.*", ""),
                         e));
             }

@@ -10,6 +10,7 @@ import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.jobs.BalancerChange;
 import dev.varve.sharding.jobs.JobHandlers;
 import dev.varve.sharding.jobs.JobListener;
+import dev.varve.sharding.jobs.LossPlan;
 import dev.varve.sharding.jobs.RecoveryPlan;
 import dev.varve.sharding.jobs.Request.Wish;
 import dev.varve.sharding.jobs.RequestCheck;
@@ -34,7 +35,7 @@ public final class ShardAdmin {
     private final @Nullable Node node;
 
     /** The parts that a single server lacks. */
-    private record Node(Peers peers, MapKeeper keeper, JobRequests requests, Recovery recovery) {}
+    private record Node(Peers peers, MapKeeper keeper, JobRequests requests, Recovery recovery, LossRecovery losses) {}
 
     private ShardAdmin(@Nullable Node node) {
         this.node = node;
@@ -56,7 +57,8 @@ public final class ShardAdmin {
         JobHandlers jobs = new JobHandlers(host, keeper, environment, zone, listener);
         JobRequests requests = new JobRequests(host, keeper, jobs, environment.random());
         Recovery recovery = new Recovery(host, keeper, jobs, requests, environment.random());
-        return new ShardAdmin(new Node(host.peers(), keeper, requests, recovery));
+        LossRecovery losses = new LossRecovery(host, keeper, jobs, requests, recovery);
+        return new ShardAdmin(new Node(host.peers(), keeper, requests, recovery, losses));
     }
 
     /**
@@ -124,6 +126,21 @@ public final class ShardAdmin {
     public CompletableFuture<RecoveryPlan> recover(
             int shard, @Nullable String from, boolean confirmed, Sender sender, long deadlineNanos) {
         return run(sender, node -> node.recovery.recover(shard, from, confirmed, sender, node.peers.at(deadlineNanos)));
+    }
+
+    /**
+     * Recovers a shard that has no usable replica, from the store that a restore has staged on a node. Answers when the
+     * new replica leads. A partner of a merge becomes gone instead.
+     *
+     * @param from may be null for such a partner
+     * @param isEmpty true to give up the keys, so that no staged store is needed
+     * @param confirmed false to change nothing, and only return the plan
+     */
+    public CompletableFuture<LossPlan> recoverLost(
+            int shard, @Nullable String from, boolean isEmpty, boolean confirmed, Sender sender, long deadlineNanos) {
+        return run(
+                sender,
+                node -> node.losses.recover(shard, from, isEmpty, confirmed, sender, node.peers.at(deadlineNanos)));
     }
 
     /** Forbids splits between the keys that begin with a prefix. */

@@ -249,7 +249,7 @@ public final class MapKeeper implements ShardPlaces {
         Catalogue.Listed row = unreadable ? null : catalogue().listed(shard);
         if (row == null) {
             return Restored.UNKNOWN;
-        } else if (!RestoredRow.isAwaited(row.voters())) {
+        } else if (!RestoredRow.isAwaited(row.voters()) || row.epoch() > 0) {
             return Restored.OUTDATED;
         }
         return catalogue().jobOf(shard) == null ? Restored.AWAITED : Restored.UNKNOWN;

@@ -143,6 +143,11 @@ public final class ShardMap {
         return byId.get(id);
     }
 
+    /** Returns the newest descriptor of each group that {@link #shard} finds. */
+    public List<Descriptor> descriptors() {
+        return byId.values().stream().map(Shard::descriptor).toList();
+    }
+
     /** Returns the {@linkplain Shard#nodes nodes} of a shard; none if they are unknown. */
     public List<String> nodes(int id) {
         Shard shard = byId.get(id);

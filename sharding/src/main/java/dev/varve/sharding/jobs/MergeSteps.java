@@ -52,7 +52,9 @@ final class MergeSteps {
     private static Action beforeDecision(
             Job job, Catalogue catalogue, Picture picture, Duration incomplete, Duration stalled) {
         NodeReport.Replica leader = picture.leader(job.shard());
-        if (retired(job.shard(), job, picture) != null || retired(job.partner(), job, picture) != null) {
+        if (retired(job.shard(), job, picture) != null
+                || retired(job.partner(), job, picture) != null
+                || picture.replicas(job.child()).stream().anyMatch(replica -> replica.descriptor() != null)) {
             return new Action.Write(job.linking());
         } else if (leader == null) {
             return JobSteps.leaderless(job.shard());
@@ -117,21 +119,20 @@ final class MergeSteps {
         return null;
     }
 
-    /** Does not wait for the source. Without a leader it would keep the merged shard from being repaired. */
+    /** Waits for neither partner. A lost one would keep the merged shard from being repaired. */
     private static Action list(Job job, Catalogue catalogue, Picture picture) {
         NodeReport.Replica leader = picture.leader(job.child());
-        Descriptor target = retired(job.shard(), job, picture);
         if (leader == null) {
             return JobSteps.leaderless(job.child());
-        } else if (target == null && catalogue.listed(job.shard()) != null) {
-            return new Action.Wait("no replica of shard " + job.shard() + " reports the merge");
         }
         Catalogue.Listed merged = JobSteps.listed(leader);
+        Merge merge = Objects.requireNonNull(merged.descriptor().mergedFrom());
+        Descriptor newest = MergeRecovery.known(catalogue, picture).descriptor(job.shard());
+        Descriptor target = newest == null ? null : KnownShards.retired(newest, merge, merged.voters());
         Descriptor source = retired(job.partner(), job, picture);
         if (source != null) {
             return listing(job, merged, target, source, catalogue);
         }
-        Merge merge = Objects.requireNonNull(merged.descriptor().mergedFrom());
         return new Action.Ask(new Order.MergeRevision(leader.node(), job.child()), answer -> {
             Descriptor finished = plan(job).source().retiredAsSource(merge.at(new BodyReader(answer).i64()));
             return listing(job, merged, target, finished, catalogue);

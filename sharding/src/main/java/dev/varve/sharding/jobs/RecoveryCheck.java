@@ -3,6 +3,8 @@ package dev.varve.sharding.jobs;
 import static dev.varve.sharding.jobs.RequestCheck.invalid;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Merge;
+import dev.varve.commands.shards.RestoredRow;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.Survivor;
 import dev.varve.sharding.catalogue.Catalogue;
@@ -31,6 +33,8 @@ public final class RecoveryCheck {
             throw invalid(
                     "the cluster has no shards",
                     "If most of its nodes are lost for good, start one of the others with --force-new-cluster");
+        } else if (catalogue.isGone(shard)) {
+            throw invalid("shard " + shard + " has no keys, and is removed", "'varve shards list' shows the shards");
         } else if (shard != Descriptor.ROOT && !catalogue.shards().contains(shard)) {
             throw invalid("there is no shard " + shard, "'varve shards list' shows the shards");
         } else if (from != null && !nodes.contains(from)) {
@@ -51,31 +55,25 @@ public final class RecoveryCheck {
      *
      * @param survivors the usable replicas of the group, by the nodes that have answered
      * @param children the shards that are known to have been split off the group
+     * @param merge the merge that is known to have retired the group, or null
      */
     public static RecoveryPlan plan(
             int shard,
             String from,
             Map<String, Survivor> survivors,
             Collection<Integer> children,
+            @Nullable Merge merge,
             Catalogue catalogue) {
         Survivor best = survivors.get(best(survivors, from));
         if (best == null) {
-            throw invalid(
-                    "no node that answers has a usable replica of " + name(shard),
-                    "Start a node that has one, or restore a backup");
+            throw merge != null
+                    ? isMerged(shard, merge, "and no node that answers has a replica of it")
+                    : invalid(
+                            "no node that answers has a usable replica of " + name(shard),
+                            "Start a node that has one, or " + restore(shard));
         }
-        int epoch = Math.max(
-                catalogue.epoch(shard),
-                survivors.values().stream().mapToInt(Survivor::epoch).max().orElse(0));
-        List<String> running = survivors.values().stream()
-                .filter(each -> each.runs() && each.epoch() == epoch)
-                .map(Survivor::member)
-                .toList();
-        if (areMost(running, best.voters()) && (best.oldVoters().isEmpty() || areMost(running, best.oldVoters()))) {
-            throw hasMajority(shard);
-        } else if (survivors.values().stream().anyMatch(each -> each.leads() && each.epoch() == epoch)) {
-            throw later(name(shard) + " still has a leader"); // One without a majority soon steps down.
-        }
+        int epoch = requireNoMajority(shard, survivors, catalogue);
+        List<String> running = running(survivors, epoch);
         requireNoRecovery(shard, survivors, catalogue);
         if (!best.node().equals(from)) {
             throw invalid(
@@ -84,12 +82,15 @@ public final class RecoveryCheck {
                             : "node '" + from + "' does not answer, or has no usable replica of " + name(shard),
                     "Recover from node '" + best.node() + "'");
         }
+        if (merge != null && !best.descriptor().isRetired() && !best.hasSplitOff(merge.merged())) {
+            throw isMerged(shard, merge, "and the replica on node '" + from + "' lacks that");
+        }
         for (int child : children) {
             if (!best.hasSplitOff(child)) {
                 throw invalid(
                         "the replica on node '" + from + "' is from before the split that created shard " + child
                                 + ", so two groups would have the same keys",
-                        "Start a node with a later replica of " + name(shard) + ", or restore a backup");
+                        "Start a node with a later replica of " + name(shard) + ", or " + restore(shard));
             }
         }
         List<String> lost = Stream.concat(best.voters().stream(), best.oldVoters().stream())
@@ -101,6 +102,43 @@ public final class RecoveryCheck {
         return new RecoveryPlan(shard, epoch + 1, best, lost);
     }
 
+    private static String restore(int shard) {
+        return shard == Descriptor.ROOT
+                ? "restore a backup"
+                : "restore a backup of this shard: 'varve restore REPOSITORY --shard " + shard
+                        + " --data DIR', and then 'varve shards recover " + shard + " --from NODE --restored'";
+    }
+
+    static StoreException isMerged(int shard, Merge merge, String detail) {
+        return invalid(
+                "shard " + shard + " has been merged into shard " + merge.merged() + ", " + detail,
+                "Remove it with 'varve shards recover " + shard + " --empty'");
+    }
+
+    /** Checks that a group cannot elect a leader, and returns its present epoch. */
+    static int requireNoMajority(int shard, Map<String, Survivor> survivors, Catalogue catalogue) {
+        int epoch = Math.max(
+                catalogue.epoch(shard),
+                survivors.values().stream().mapToInt(Survivor::epoch).max().orElse(0));
+        List<String> running = running(survivors, epoch);
+        Survivor best = survivors.values().stream().max(Survivor.BY_LOG).orElse(null);
+        if (best != null
+                && areMost(running, best.voters())
+                && (best.oldVoters().isEmpty() || areMost(running, best.oldVoters()))) {
+            throw hasMajority(shard);
+        } else if (survivors.values().stream().anyMatch(each -> each.leads() && each.epoch() == epoch)) {
+            throw later(name(shard) + " still has a leader"); // One without a majority soon steps down.
+        }
+        return epoch;
+    }
+
+    private static List<String> running(Map<String, Survivor> survivors, int epoch) {
+        return survivors.values().stream()
+                .filter(each -> each.runs() && each.epoch() == epoch)
+                .map(Survivor::member)
+                .toList();
+    }
+
     private static boolean areMost(List<String> running, List<String> voters) {
         return voters.stream().filter(running::contains).count() > voters.size() / 2;
     }
@@ -108,7 +146,7 @@ public final class RecoveryCheck {
     /** A recovery whose node is gone does not count, so that another one can replace it. */
     private static void requireNoRecovery(int shard, Map<String, Survivor> survivors, Catalogue catalogue) {
         Catalogue.Listed row = catalogue.listed(shard);
-        if (row != null && row.voters().size() == 1) {
+        if (row != null && row.voters().size() == 1 && !RestoredRow.isAwaited(row.voters())) {
             Survivor chosen = survivors.get(MessageIds.node(row.voters().getFirst()));
             if (chosen != null && chosen.epoch() < row.epoch()) {
                 throw runsAlready(shard, chosen.node());
@@ -120,7 +158,9 @@ public final class RecoveryCheck {
      * Returns the rows that begin the recovery of a shard. The root's leader decides this, so no two recoveries get
      * the same epoch.
      *
-     * @param wanted has the new epoch, and the new member of the survivor
+     * @param wanted has the new epoch, and the new member of the survivor or an {@linkplain RestoredRow#awaiting
+     *     awaited} one. A retired shard that awaits one becomes gone
+     * @return only a job if its merge must be cancelled first
      */
     static List<Catalogue.Change> changes(Catalogue.Listed wanted, Catalogue catalogue, Picture picture) {
         Catalogue.Listed row = catalogue.listed(wanted.id());
@@ -131,32 +171,71 @@ public final class RecoveryCheck {
         } else if (picture.leader(wanted.id()) != null) {
             throw hasMajority(wanted.id());
         }
-        List<Catalogue.Change> changes = new ArrayList<>();
-        Job job = catalogue.jobOf(wanted.id());
-        if (job != null && job.child() == 0) { // A split goes on.
-            changes.add(job.cancelled(picture.nowMicros(), "the shard was recovered"));
+        boolean isLost = RestoredRow.isAwaited(wanted.voters());
+        if (isLost && wanted.isRetired()) {
+            return MergeRecovery.givingUp(wanted.descriptor(), catalogue, picture);
+        }
+        Job first = MergeRecovery.toCancelFirst(wanted.descriptor(), catalogue, picture);
+        if (first != null) {
+            return List.of(first);
         }
         Descriptor descriptor =
                 row == null ? wanted.descriptor() : row.descriptor().newer(wanted.descriptor());
-        changes.add(new Catalogue.Listed(descriptor, wanted.voters(), wanted.epoch()));
+        if (catalogue.isGone(wanted.id()) || (isLost && !descriptor.equals(wanted.descriptor()))) {
+            throw later("shard " + wanted.id() + " has changed since the check");
+        }
+        Catalogue.Listed listed = new Catalogue.Listed(descriptor, wanted.voters(), wanted.epoch());
+        List<Catalogue.Change> changes =
+                new ArrayList<>(MergeRecovery.retiring(listed, catalogue, MergeRecovery.known(catalogue, picture)));
+        Job job = catalogue.jobOf(wanted.id());
+        Job changed = job == null || job.shard() != wanted.id() ? null : after(job, descriptor, isLost, picture);
+        if (changed != null) {
+            changes.add(changed);
+        }
+        changes.add(listed);
         return changes;
     }
 
-    /** A root that was recovered may have lost the row of a split. Then only the shards know which ids are taken. */
+    /** Returns the job of a shard after its recovery, or null if it goes on. A survivor's log may have its write. */
+    private static @Nullable Job after(Job job, Descriptor shard, boolean isLost, Picture picture) {
+        String why = "shard " + shard.id() + " was recovered";
+        if (job.child() == 0) {
+            return job.cancelled(picture.nowMicros(), "the shard was recovered");
+        } else if (LossCheck.hasChild(shard, job.child())) {
+            return null;
+        } else if (job.kind() == Job.Kind.MERGE) { // The lost replicas may have used the id of the merged shard.
+            return job.isUnwritten() || isLost ? job.cancelling(why).at(Job.Step.WRITE) : null;
+        }
+        return isLost ? job.cancelled(picture.nowMicros(), why) : null;
+    }
+
+    /** A root that was recovered may have lost a split or merge. Then only the shards know which ids are taken. */
     static void requireAllIds(Catalogue catalogue, Picture picture) {
         NodeReport.Replica root = picture.leader(Descriptor.ROOT);
         if (root == null || root.epoch() == 0) {
             return;
         }
         for (int shard : catalogue.shards()) {
-            NodeReport.Replica leader = picture.leader(shard);
-            Descriptor known = leader == null ? null : leader.descriptor();
-            if (known == null
-                    || !known.children().stream().map(Descriptor.Child::id).allMatch(catalogue.shards()::contains)) {
-                throw later("the root was recovered, so a split needs the descriptor of each shard, and that of shard "
-                        + shard + " is not confirmed");
+            if (!catalogue.isRetired(shard)
+                    && !catalogue.isPlanned(shard)
+                    && !isConfirmed(picture.leader(shard), catalogue)) {
+                throw later("the root was recovered, so a new shard needs the descriptor of each other one, and that"
+                        + " of shard " + shard + " is not confirmed");
             }
         }
+        if (!LostMerges.next(catalogue, picture).isEmpty()) {
+            throw later("the root was recovered, and has yet to list the merges that it has lost");
+        }
+    }
+
+    private static boolean isConfirmed(NodeReport.@Nullable Replica leader, Catalogue catalogue) {
+        Descriptor known = leader == null ? null : leader.descriptor();
+        return leader != null
+                && known != null
+                && !LostMerges.hasUnknownIntake(leader, catalogue)
+                && known.children().stream()
+                        .allMatch(child -> catalogue.isGone(child.id())
+                                || catalogue.shards().contains(child.id()));
     }
 
     private static StoreException hasMajority(int shard) {

@@ -1,6 +1,7 @@
 package dev.varve.sharding.jobs;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.RestoredRow;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
@@ -16,8 +17,11 @@ final class RecoverySteps {
     /** Returns the orders for the survivors that the catalogue names as voters, but that are still old members. */
     static List<Order> orders(Catalogue catalogue, Picture picture) {
         List<Order> orders = new ArrayList<>();
-        for (Catalogue.Listed row : catalogue.listed()) {
-            if (row.epoch() == 0 || row.voters().size() != 1 || picture.leader(row.id()) != null) {
+        for (Catalogue.Listed row : catalogue.rows()) {
+            if (row.epoch() == 0
+                    || row.voters().size() != 1
+                    || RestoredRow.isAwaited(row.voters())
+                    || picture.leader(row.id()) != null) {
                 continue;
             }
             String voter = row.voters().getFirst();
@@ -36,6 +40,7 @@ final class RecoverySteps {
         for (Catalogue.Listed parent : catalogue.listed()) {
             for (Descriptor.Child child : parent.descriptor().children()) {
                 if (catalogue.listed(child.id()) == null
+                        && !catalogue.isGone(child.id())
                         && catalogue.jobOf(child.id()) == null
                         && catalogue.jobOf(parent.id()) == null) {
                     return new Job(

@@ -2,6 +2,7 @@ package dev.varve.sharding.jobs;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.Sender;
+import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.GrowingPause;
 import dev.varve.replication.messages.MessageIds;
@@ -373,10 +374,28 @@ final class ShardJobs {
         for (Order order : RecoverySteps.orders(keeper.catalogue(), picture)) {
             var _ = send(order);
         }
-        Job lost = Epochs.of(term) == 0 ? null : RecoverySteps.lostSplit(keeper.catalogue(), picture.nowMicros());
-        if (lost != null) {
-            write(List.of(lost));
+        MergeRecovery.finishes(keeper.catalogue(), picture).forEach(order -> finish(order, picture));
+        if (Epochs.of(term) == 0) {
+            return;
         }
+        List<Catalogue.Change> merges = LostMerges.next(keeper.catalogue(), picture);
+        if (merges.isEmpty()) {
+            Job lost = RecoverySteps.lostSplit(keeper.catalogue(), picture.nowMicros());
+            if (lost != null) {
+                write(List.of(lost));
+            }
+        } else if (root.level() >= Catalogue.MERGE_LEVEL) { // The shards return a lost level.
+            write(merges);
+        }
+    }
+
+    private void finish(Order.FinishMerge order, Picture picture) {
+        NodeReport.Replica merged = picture.leader(order.merged());
+        var _ = order.revision() != 0 || merged == null
+                ? send(order)
+                : send(new Order.MergeRevision(merged.node(), order.merged()))
+                        .thenCompose(answer -> send(new Order.FinishMerge(
+                                order.node(), order.shard(), order.merged(), new BodyReader(answer).i64())));
     }
 
     // ---- Requests ----

@@ -13,6 +13,7 @@ import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
+import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
@@ -81,6 +82,14 @@ public final class Survey {
 
     private static List<String> members(NodeReport own) {
         return Objects.requireNonNull(own.replicas().get(Descriptor.ROOT)).memberNodes();
+    }
+
+    /** Throws what the root's leader would answer to the recovery of a shard beside a merge. May ask all nodes. */
+    public void checkRecovery(Catalogue.Listed wanted) {
+        if (root(host).level() >= Catalogue.MERGE_LEVEL) {
+            Picture picture = take(List.of());
+            var _ = RecoveryCheck.changes(wanted, keeper.catalogue(), picture);
+        }
     }
 
     /** Asks all nodes, and waits for them. */

@@ -2,12 +2,42 @@ package dev.varve.sharding.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.node.LostShards;
+import dev.varve.replication.rpc.Codec;
 import dev.varve.sharding.admin.Recovery.Question;
+import dev.varve.storage.KeyRange;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class RecoveryBytesTest {
+
+    private static <T> void assertBytes(Codec<T> codec, T value, String hex) {
+        byte[] bytes = codec.encoder().apply(value);
+        assertThat(HexFormat.of().formatHex(bytes)).isEqualTo(hex);
+        assertThat(codec.decoder().apply(bytes)).isEqualTo(value);
+    }
+
+    @Test
+    void theMessagesForALostShardKeepTheirBytes() {
+        Descriptor shard = new Descriptor(2, 1, KeyRange.all(), 1, List.of());
+        String row = "17000000" + HexFormat.of().formatHex(shard.encode());
+        assertBytes(DescriptorSearch.CALL.request(), 2, "02000000");
+        assertBytes(DescriptorSearch.CALL.answer(), List.of(shard), "001f000000" + "01000000" + row);
+        assertBytes(LossRecovery.STAGED.request(), 2, "02000000");
+        assertBytes(LossRecovery.STAGED.answer(), Optional.empty(), "0001000000" + "00");
+        assertBytes(
+                LossRecovery.STAGED.answer(),
+                Optional.of(new LostShards.Archive(shard, 5, 6)),
+                "002c000000" + "01" + row + "0500000000000000" + "0600000000000000");
+        assertBytes(
+                LossRecovery.REBIRTH.request(),
+                new LostShards.Rebirth(shard, null, 3, 1),
+                row + "00" + "03000000" + "01000000");
+    }
 
     @Test
     void theQuestionsHaveTheBytesThatReleasedNodesKnow() {

@@ -42,7 +42,7 @@ class RecoveryCheckTest {
     }
 
     private RecoveryPlan plan(String from) {
-        return RecoveryCheck.plan(1, from, survivors, children, scene.catalogue);
+        return RecoveryCheck.plan(1, from, survivors, children, null, scene.catalogue);
     }
 
     private void refused(String from, String... words) {

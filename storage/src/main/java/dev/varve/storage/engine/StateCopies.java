@@ -65,6 +65,21 @@ final class StateCopies {
         }
     }
 
+    /** Uses a checkpoint whose files never change again. */
+    @FunctionalInterface
+    interface Linker {
+        void link(StoreCopy checkpoint) throws IOException;
+    }
+
+    /** Flushes, and lets the files of the checkpoint be linked. */
+    void share(Linker linker) throws IOException {
+        try (VersionEditor.Pinned pinned = pinFresh()) {
+            ManifestState shipped = pinned.state().shipped();
+            log.seal(Set.copyOf(shipped.segments()));
+            linker.link(new StoreCopy(directory.environment(), directory.path(), log.segments(), shipped));
+        }
+    }
+
     /**
      * Makes a checkpoint of everything that has been applied, and pins its files.
      *

@@ -396,6 +396,11 @@ public final class StateMachine implements Closeable {
         return applier.partSteps() + log.partForces();
     }
 
+    /** See {@link StateCopies#share}. */
+    void share(StateCopies.Linker linker) throws IOException {
+        copies.share(linker);
+    }
+
     /** See {@link Applier#abandonOpenWrite}. */
     void abandonOpenWrite() {
         applier.abandonOpenWrite();

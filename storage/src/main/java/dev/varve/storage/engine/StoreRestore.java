@@ -1,10 +1,14 @@
 package dev.varve.storage.engine;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.varve.storage.files.Founding;
 import dev.varve.storage.files.LogOwner;
 import dev.varve.storage.files.RestoreDirectory;
+import dev.varve.storage.files.StagedDirectories;
 import dev.varve.storage.files.StateListener;
 import dev.varve.storage.files.StateOptions;
+import dev.varve.storage.files.StoreDirectory;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
@@ -21,6 +25,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Builds a single server's store, or the first replica of a shard, from the files of a backup and the entries that
@@ -45,7 +50,9 @@ public final class StoreRestore implements Closeable {
         public void compacted(long nanos, long readBytes, long writtenBytes, long movedBytes) {}
     };
 
-    private final RestoreDirectory directory;
+    /** Null unless the store was made from a backup. */
+    private final @Nullable RestoreDirectory directory;
+
     private final StateMachine state;
 
     /** Entries that are not in the log yet. */
@@ -66,7 +73,7 @@ public final class StoreRestore implements Closeable {
 
     private boolean closed;
 
-    private StoreRestore(RestoreDirectory directory, StateMachine state) {
+    private StoreRestore(@Nullable RestoreDirectory directory, StateMachine state) {
         this.directory = directory;
         this.state = state;
         this.end = state.log().state();
@@ -78,6 +85,11 @@ public final class StoreRestore implements Closeable {
     public static StoreRestore open(RestoreDirectory directory, StateOptions options) throws IOException {
         return new StoreRestore(
                 directory, StateOpening.open(directory.createStore(), options, LogOwner.STORE, UNOBSERVED));
+    }
+
+    /** Opens a store that is only {@linkplain #share shared}. */
+    static StoreRestore open(StoreDirectory directory, StateOptions options) throws IOException {
+        return new StoreRestore(null, StateOpening.open(directory, options, LogOwner.STORE, UNOBSERVED));
     }
 
     /** Returns the index, next revision and cluster time after the last entry. */
@@ -208,7 +220,7 @@ public final class StoreRestore implements Closeable {
     /** Makes the node the only member, closes the store, and publishes it. */
     public void finish() throws IOException {
         closeAs(state.manifestState().identity().nodeId());
-        directory.publish(state.manifestState());
+        requireNonNull(directory).publish(state.manifestState());
     }
 
     /** Like {@link #finish}, but publishes the store as the only replica of a shard, or of the root for 0. */
@@ -216,19 +228,33 @@ public final class StoreRestore implements Closeable {
         String member = new Founding(node, incarnation, true)
                 .memberId(state.manifestState().identity().origin());
         closeAs(member);
-        directory.publishReplica(state.manifestState(), shard, incarnation, member);
+        requireNonNull(directory).publishReplica(state.manifestState(), shard, incarnation, member);
+    }
+
+    /** Like {@link #finish}, but the present state becomes the staged store of a shard. This store stays open. */
+    public void stage(StagedDirectories directories, int shard, long incarnation) throws IOException {
+        share(checkpoint -> directories.stage(checkpoint, shard, incarnation));
+    }
+
+    void share(StateCopies.Linker linker) throws IOException {
+        endAs(state.manifestState().identity().nodeId());
+        state.share(linker);
     }
 
     private void closeAs(String member) throws IOException {
+        endAs(member);
+        state.flush();
+        state.closeInOrder();
+        close();
+    }
+
+    private void endAs(String member) throws IOException {
         append(
                 RecordType.CONFIGURATION,
                 end.timeMicros(),
                 RaftConfiguration.alone(member).toFrame().payload());
         commit();
         state.abandonOpenWrite(); // The moment may lie within a large write.
-        state.flush();
-        state.closeInOrder();
-        close();
     }
 
     /** Closes the store. Without {@link #finish}, the directory stays unfinished. */

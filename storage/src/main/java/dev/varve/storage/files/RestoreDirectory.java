@@ -227,6 +227,13 @@ public final class RestoreDirectory implements Closeable {
         verify(name);
     }
 
+    /** Takes all files of the backup from a directory in which they never change. */
+    void linkFrom(Path store) throws IOException {
+        for (FileName name : HeldFiles.names(backup)) {
+            var _ = linkOrCopy(files, store, work, name);
+        }
+    }
+
     private void verify(FileName name) throws IOException {
         try {
             ShippedState.verify(files, work, backup, name);

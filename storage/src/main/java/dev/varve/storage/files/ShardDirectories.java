@@ -2,6 +2,7 @@ package dev.varve.storage.files;
 
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FileName;
+import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.format.SplitMark;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.io.Environment;
@@ -27,6 +28,7 @@ import java.util.regex.Pattern;
  * ID.tmp       a store that is being created
  * ID.old       a store that is being deleted
  * ID.restored  a store from a backup that has never run: see {@link NodeRestore}
+ * ID.staged    a store for a shard that has lost all replicas: see {@link StagedDirectories}
  * </pre>
  *
  * <p>A split gives the child the member name of its parent, and an empty vote. A second link could therefore vote twice
@@ -41,18 +43,26 @@ public final class ShardDirectories {
     static final Pattern RESTORED = Pattern.compile("(0|[1-9][0-9]{0,8})" + Pattern.quote(RESTORED_SUFFIX));
     private static final String LINKED = ".linked";
     private static final String OLD = ".old";
+    static final String COPY = ".copy";
     private static final Pattern ID = Pattern.compile("[1-9][0-9]{0,9}");
-    private static final Pattern LEFTOVER = Pattern.compile(ID + "\\.(tmp|old)");
+    private static final Pattern LEFTOVER = Pattern.compile(ID + "\\.(tmp|old|copy)");
 
     private final Environment environment;
     private final FileSystem files;
+    private final Path data;
     private final Path directory;
 
     /** @param data the directory of the root. Nothing is created in it before the first replica */
     public ShardDirectories(Environment environment, Path data) {
         this.environment = environment;
         this.files = environment.files();
+        this.data = data;
         this.directory = data.resolve(FileName.SHARDS);
+    }
+
+    /** Returns the directory of the root. */
+    public Path data() {
+        return data;
     }
 
     /** Returns the directory of a shard's replica, whether it exists or not. */
@@ -160,6 +170,33 @@ public final class ShardDirectories {
             }
         });
         return member;
+    }
+
+    /** Adds files to a store before it appears. They are on the device afterwards. */
+    @FunctionalInterface
+    public interface Addition {
+        void addTo(FileSystem files, Path directory) throws IOException;
+    }
+
+    /**
+     * Deletes the replica of a shard, if there is one, and links a checkpoint as a new one. That is the only member of
+     * its group. After a failure it may be called again.
+     *
+     * @param checkpoint as for {@link StoreCopy#writeChild}
+     */
+    public synchronized void replace(
+            StoreCopy checkpoint, int shard, long incarnation, String member, Addition addition) throws IOException {
+        files.createDirectories(directory);
+        delete(shard);
+        markLinked(shard);
+        Path earlier = path(shard, FileName.TEMPORARY_SUFFIX);
+        if (files.exists(earlier)) { // It may have an addition.
+            StoreDirectory.removeAll(files, earlier);
+        }
+        new AtomicDirectory(files).write(path(shard), store -> {
+            checkpoint.fillChild(store, new SplitMark(shard, RaftConfiguration.alone(member)), incarnation, member);
+            addition.addTo(files, store);
+        });
     }
 
     /**

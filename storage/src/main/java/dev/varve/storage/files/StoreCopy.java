@@ -79,10 +79,14 @@ public final class StoreCopy {
      * shares only files that never change, and nothing is copied.
      */
     void writeChild(Path target, SplitMark mark, String member) throws IOException {
-        new AtomicDirectory(files).write(target, directory -> fillChild(directory, mark, member));
+        new AtomicDirectory(files)
+                .write(
+                        target,
+                        directory -> fillChild(directory, mark, state.identity().incarnation(), member));
     }
 
-    private void fillChild(Path directory, SplitMark mark, String member) throws IOException {
+    /** Writes the files of {@link #writeChild} into an empty directory. */
+    void fillChild(Path directory, SplitMark mark, long incarnation, String member) throws IOException {
         Set<Integer> origins = new HashSet<>(Set.of(state.identity().origin()));
         for (FileName name : HeldFiles.names(state)) {
             link(name, directory);
@@ -98,7 +102,7 @@ public final class StoreCopy {
                 .close();
         files.syncDirectory(directory);
         ManifestEdit.Identity identity =
-                new ManifestEdit.Identity(state.identity().incarnation(), origin, environment.wallMicros(), member);
+                new ManifestEdit.Identity(incarnation, origin, environment.wallMicros(), member);
         Manifest.create(files, directory, state.child(mark, identity, logSegment))
                 .close();
     }

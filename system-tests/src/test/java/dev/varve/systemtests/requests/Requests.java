@@ -250,6 +250,7 @@ final class Requests {
             ADMIN POST /v1/shards/merge?shard=$text&with=$text
             ADMIN POST /v1/shards/move?shard=$text&from=$text&to=$text
             ADMIN POST /v1/shards/recover?shard=$text&from=$text
+            ADMIN POST /v1/shards/restore?shard=$text&from=$text
             ADMIN POST /v1/shards/cancel?job=$text
             ADMIN POST /v1/shards/balancer?rest=$text
             ADMIN PUT /v1/shards/drained?id=$text

@@ -1,0 +1,83 @@
+package dev.varve.sharding.admin;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.messages.BodyReader;
+import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Rpc;
+import dev.varve.sharding.catalogue.MapKeeper;
+import dev.varve.sharding.catalogue.ShardMap;
+import dev.varve.sharding.jobs.KnownShards;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+
+/** Asks all nodes what they know of a shard. Any of them may be the last one to know a split or merge. Thread-safe. */
+final class DescriptorSearch {
+
+    /** The answer has the descriptors of a shard, its ancestors, its children, and the shards of its merge. */
+    static final Rpc<Integer, List<Descriptor>> CALL = Rpc.of(
+            MessageIds.SHARD_DESCRIPTORS,
+            Codec.ofFields(BodyWriter::i32, BodyReader::i32),
+            Codec.ofFields(DescriptorSearch::write, DescriptorSearch::read).orFailure());
+
+    private static final long ANSWER_MILLIS = 3000;
+
+    private final ShardHost host;
+    private final MapKeeper keeper;
+
+    /** @param failures why some nodes have not answered */
+    record Found(KnownShards known, Map<String, RuntimeException> failures) {}
+
+    DescriptorSearch(ShardHost host, MapKeeper keeper) {
+        this.host = host;
+        this.keeper = keeper;
+        host.serve(CALL, shard -> CompletableFuture.completedFuture(own(shard)));
+    }
+
+    /** Waits for the answers. */
+    Found ask(Collection<String> nodes, int shard) {
+        Peers peers = host.peers();
+        Peers.Answers<List<Descriptor>> answers =
+                peers.all(nodes, ShardHost.NODE, CALL, shard, peers.in(ANSWER_MILLIS));
+        List<Descriptor> seen =
+                answers.values().values().stream().flatMap(List::stream).toList();
+        return new Found(new KnownShards(keeper.catalogue(), seen), answers.failures());
+    }
+
+    private List<Descriptor> own(int shard) {
+        ShardMap map = keeper.map();
+        List<Descriptor> all = new ArrayList<>(map.descriptors());
+        host.replicas().stream()
+                .filter(replica -> replica.shardView().trouble() == null)
+                .forEach(replica -> all.add(replica.shardView().descriptor()));
+        List<Integer> line = new KnownShards(map.catalogue(), all).line(shard);
+        return all.stream()
+                .filter(each -> each.id() == shard
+                        || line.contains(each.id())
+                        || each.parent() == shard
+                        || KnownShards.mergesIn(each).stream()
+                                .anyMatch(merge -> merge.source() == shard || merge.merged() == shard))
+                .distinct()
+                .toList();
+    }
+
+    private static BodyWriter write(BodyWriter out, List<Descriptor> descriptors) {
+        out.i32(descriptors.size());
+        descriptors.forEach(each -> out.longBytes(each.encode()));
+        return out;
+    }
+
+    private static List<Descriptor> read(BodyReader in) {
+        List<Descriptor> descriptors = new ArrayList<>();
+        for (int left = in.i32(); left > 0; left--) {
+            descriptors.add(Descriptor.decode(in.longBytes()));
+        }
+        return descriptors;
+    }
+}

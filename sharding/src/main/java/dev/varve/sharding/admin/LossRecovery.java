@@ -1,0 +1,205 @@
+package dev.varve.sharding.admin;
+
+import dev.varve.commands.Sender;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.RestoredRow;
+import dev.varve.replication.messages.BodyReader;
+import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.LostShards.Archive;
+import dev.varve.replication.node.LostShards.Rebirth;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.rpc.Backoff;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Deadline;
+import dev.varve.replication.rpc.Empty;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Rpc;
+import dev.varve.replication.rpc.Tasks;
+import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.MapKeeper;
+import dev.varve.sharding.jobs.JobHandlers;
+import dev.varve.sharding.jobs.LossCheck;
+import dev.varve.sharding.jobs.LossPlan;
+import dev.varve.sharding.jobs.RecoveryCheck;
+import dev.varve.sharding.jobs.RequestCheck;
+import dev.varve.sharding.jobs.Survey;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreException.Kind;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Recovers a shard that has no usable replica, for the operator who has asked this node. It takes the steps of a {@link
+ * Recovery}, but the survivor is a new store: one that {@code varve restore} has staged, or an empty one.
+ *
+ * <p>The catalogue reserves the epoch for a node, and names no member. So the root's leader never gives the epoch to an
+ * old replica, and repeats no order. A repeated request takes a further epoch. Thread-safe.
+ */
+final class LossRecovery {
+
+    /** Asks a node for its staged store of a shard. */
+    static final Rpc<Integer, Optional<Archive>> STAGED = Rpc.of(
+            MessageIds.SHARD_STAGED,
+            Codec.ofFields(BodyWriter::i32, BodyReader::i32),
+            Codec.ofFields(LossRecovery::writeArchive, LossRecovery::readArchive)
+                    .orFailure());
+
+    /** Orders a node to make the replica that the catalogue awaits from it. */
+    static final Rpc<Rebirth, Empty> REBIRTH = Rpc.of(
+                    MessageIds.SHARD_REBIRTH,
+                    Codec.ofFields(LossRecovery::writeOrder, LossRecovery::readOrder),
+                    Codec.OUTCOME)
+            .repeatable()
+            .retryingIf(failure -> Tasks.reason(failure).kind() == Kind.OVERLOADED);
+
+    private static final long CURRENT_MILLIS = 10_000;
+
+    private final ShardHost host;
+    private final Peers peers;
+    private final MapKeeper keeper;
+    private final JobHandlers jobs;
+    private final JobRequests requests;
+    private final Recovery recovery;
+
+    LossRecovery(ShardHost host, MapKeeper keeper, JobHandlers jobs, JobRequests requests, Recovery recovery) {
+        this.host = host;
+        this.peers = host.peers();
+        this.keeper = keeper;
+        this.jobs = jobs;
+        this.requests = requests;
+        this.recovery = recovery;
+        host.serve(STAGED, this::staged);
+        host.serve(REBIRTH, order -> peers.tasks().start(() -> enter(order)));
+    }
+
+    /** See {@link ShardAdmin#recoverLost}. Waits. */
+    LossPlan recover(
+            int shard, @Nullable String node, boolean isEmpty, boolean confirmed, Sender sender, Deadline deadline) {
+        LossPlan plan;
+        do {
+            Deadline patience = JobRequests.patience(deadline);
+            plan = Recovery.patiently(patience, () -> plan(shard, node, isEmpty, sender, deadline, patience));
+        } while (confirmed && !recovery.reserve(plan.row(), sender, deadline));
+        String chosen = plan.node();
+        if (confirmed && chosen != null) {
+            Deadline last = deadline.minus(Recovery.ANSWER_MILLIS);
+            order(chosen, plan.order(), last);
+            recovery.awaitLeader(shard, plan.row().epoch(), Set.of(chosen), () -> {}, last);
+        }
+        return plan;
+    }
+
+    private LossPlan plan(
+            int shard, @Nullable String node, boolean isEmpty, Sender sender, Deadline deadline, Deadline patience) {
+        peers.tasks().runOnDisk(() -> jobs.checkRights(sender));
+        if (shard == Descriptor.ROOT) {
+            throw RequestCheck.invalid(
+                    "the root cannot be restored alone", "If no node has a replica of it, restore the whole cluster");
+        } else if (keeper.catalogue().isEnabled()) {
+            recovery.awaitRoot(patience);
+        }
+        List<String> nodes = recovery.nodes(shard);
+        Catalogue catalogue = keeper.catalogue();
+        RecoveryCheck.checkBasics(shard, node, catalogue, nodes);
+        Recovery.Inspection replicas = recovery.inspect(nodes, shard);
+        DescriptorSearch.Found found = recovery.search().ask(replicas.answering(), shard);
+        found.failures().forEach((name, failure) -> {
+            throw Tasks.reason(failure).kind() == Kind.UNSUPPORTED_VERSION
+                    ? new StoreException(
+                            Kind.BLOCKED,
+                            "node '" + name + "' is too old to restore one shard; nothing was changed. Upgrade all"
+                                    + " nodes that run to version 0.5.0")
+                    : RecoveryCheck.later("node '" + name + "' has not answered: " + failure.getMessage());
+        });
+        if (node != null && !replicas.answering().contains(node)) {
+            throw RequestCheck.invalid("node '" + node + "' does not answer", "Start it");
+        }
+        long incarnation = Survey.root(host).store().incarnation();
+        LossPlan plan = new LossCheck(shard, replicas.survivors(), found.known(), catalogue, incarnation)
+                .plan(node, isEmpty ? null : (name, id) -> archive(name, id, deadline));
+        jobs.survey().checkRecovery(plan.row());
+        return plan;
+    }
+
+    private @Nullable Archive archive(String node, int shard, Deadline deadline) {
+        try {
+            return peers.call(node, ShardHost.NODE, STAGED, shard, deadline).orElse(null);
+        } catch (StoreException e) {
+            throw new StoreException(
+                    e.outcomeUnknown() ? Kind.NO_LEADER : e.kind(),
+                    e.getMessage() + "; nothing was changed. If this persists, run 'varve restore' again on node '"
+                            + node + "', as the user of its server",
+                    e);
+        }
+    }
+
+    private void order(String node, Rebirth order, Deadline deadline) {
+        Backoff backoff = new Backoff(deadline);
+        while (true) {
+            try {
+                var _ = peers.call(node, ShardHost.NODE, REBIRTH, order, deadline);
+                return;
+            } catch (StoreException e) {
+                StoreException unfinished = new StoreException(
+                        Kind.OUTCOME_UNKNOWN,
+                        "the recovery of shard " + order.shard().id() + " was ordered, but has not ended: "
+                                + e.getMessage() + ". Repeat the command",
+                        e);
+                if (!REBIRTH.mayPass().test(e)) {
+                    throw unfinished;
+                }
+                backoff.pauseOrThrow(unfinished);
+            }
+        }
+    }
+
+    // ---- Answers to other nodes ----
+
+    private CompletableFuture<Optional<Archive>> staged(int shard) {
+        return peers.tasks().startOnDisk(() -> Optional.ofNullable(host.staged(shard)));
+    }
+
+    /** A late order must not make a second replica of its epoch, after the first one has moved away. */
+    private Empty enter(Rebirth order) {
+        var _ = Tasks.join(requests.current(peers.in(CURRENT_MILLIS)));
+        Catalogue.Listed row = keeper.catalogue().listed(order.shard().id());
+        if (row == null || row.epoch() != order.epoch()) {
+            throw new StoreException(Kind.BLOCKED, "another request has replaced it");
+        } else if (row.voters().equals(RestoredRow.awaiting(host.node()))) {
+            Tasks.await(done -> host.rebirth(order, done));
+        }
+        return Empty.EMPTY;
+    }
+
+    private static BodyWriter writeArchive(BodyWriter out, Optional<Archive> staged) {
+        return staged.map(archive -> out.u8(1)
+                        .longBytes(archive.descriptor().encode())
+                        .i64(archive.incarnation())
+                        .i64(archive.lastMicros()))
+                .orElseGet(() -> out.u8(0));
+    }
+
+    private static Optional<Archive> readArchive(BodyReader in) {
+        return in.u8() == 0
+                ? Optional.empty()
+                : Optional.of(new Archive(Descriptor.decode(in.longBytes()), in.i64(), in.i64()));
+    }
+
+    private static BodyWriter writeOrder(BodyWriter out, Rebirth order) {
+        Descriptor parent = order.parent();
+        return out.longBytes(order.shard().encode())
+                .optionalBytes(parent == null ? null : parent.encode())
+                .i32(order.epoch())
+                .i32(order.archive());
+    }
+
+    private static Rebirth readOrder(BodyReader in) {
+        Descriptor shard = Descriptor.decode(in.longBytes());
+        byte[] parent = in.optionalBytes();
+        return new Rebirth(shard, parent == null ? null : Descriptor.decode(parent), in.i32(), in.i32());
+    }
+}

@@ -1,0 +1,34 @@
+package dev.varve.sharding.jobs;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.node.LostShards;
+import dev.varve.sharding.catalogue.Catalogue;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The recovery of a shard that has no usable replica.
+ *
+ * @param row reserves the epoch, and awaits the new replica. If its descriptor is retired, the shard becomes gone
+ * @param parent null if it is gone
+ * @param node gets the new replica; null if the shard becomes gone
+ * @param archive null for an empty store
+ */
+public record LossPlan(
+        Catalogue.Listed row,
+        @Nullable Descriptor parent,
+        @Nullable String node,
+        LostShards.@Nullable Archive archive) {
+
+    /** Returns whether the archive lacks a part of the shard's range. */
+    public boolean isPartial() {
+        return archive != null && !archive.descriptor().has(row.descriptor().range());
+    }
+
+    public LostShards.Rebirth order() {
+        return new LostShards.Rebirth(
+                row.descriptor(),
+                parent,
+                row.epoch(),
+                archive == null ? 0 : archive.descriptor().id());
+    }
+}

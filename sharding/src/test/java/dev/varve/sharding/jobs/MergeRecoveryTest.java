@@ -1,0 +1,299 @@
+package dev.varve.sharding.jobs;
+
+import static dev.varve.sharding.jobs.Scene.FIRST;
+import static dev.varve.sharding.jobs.Scene.THREE;
+import static dev.varve.sharding.jobs.Scene.bytes;
+import static dev.varve.sharding.jobs.Scene.child;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Intake;
+import dev.varve.commands.shards.Merge;
+import dev.varve.commands.shards.MergePlan;
+import dev.varve.commands.shards.RestoredRow;
+import dev.varve.replication.node.LostShards.Archive;
+import dev.varve.replication.node.Survivor;
+import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.catalogue.ShardMap;
+import dev.varve.sharding.jobs.Request.Wish;
+import dev.varve.storage.format.Epochs;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** The pure decisions about lost shards, and about recoveries beside a merge of the shards 1 and 2 into shard 3. */
+class MergeRecoveryTest {
+
+    private static final Descriptor LOWER = FIRST.split(bytes("m"), 2, THREE);
+    private static final Descriptor UPPER = child(LOWER);
+    private static final Merge MERGE = LOWER.mergeWith(UPPER, 3);
+    private static final Descriptor TARGET = LOWER.retiredAsTarget(MERGE, THREE);
+    private static final Descriptor SOURCE = UPPER.retiredAsSource(MERGE.at(77));
+    private static final Descriptor MERGED = MERGE.first();
+
+    private final Scene scene = Scene.sharded();
+    private Map<String, Survivor> survivors = Map.of();
+
+    @BeforeEach
+    void split() {
+        scene.group(LOWER, THREE);
+        scene.group(UPPER, THREE);
+        scene.write(new Catalogue.Listed(LOWER, THREE), new Catalogue.Listed(UPPER, THREE));
+    }
+
+    private void lose(int... shards) {
+        for (int shard : shards) {
+            Scene.NODES.forEach(node -> scene.on(node).remove(shard));
+        }
+    }
+
+    private void survive(Descriptor shard, Integer... unapplied) {
+        survivors =
+                Map.of("c", new Survivor("c:1", 0, true, false, 2, 9, 5, THREE, List.of(), shard, List.of(unapplied)));
+    }
+
+    private LossPlan plan(int shard, @Nullable Descriptor archived, Descriptor... seen) {
+        KnownShards known = new KnownShards(scene.catalogue, List.of(seen));
+        return new LossCheck(shard, survivors, known, scene.catalogue, 5)
+                .plan(
+                        "d",
+                        archived == null ? null : (_, id) -> id == archived.id() ? new Archive(archived, 5, 1) : null);
+    }
+
+    private void recoverLost(int shard, @Nullable Descriptor archived, Descriptor... seen) {
+        scene.request(new Wish.Recover(plan(shard, archived, seen).row()));
+    }
+
+    private void recover(Descriptor shard) {
+        scene.request(new Wish.Recover(new Catalogue.Listed(shard, List.of("c:7"), 1)));
+    }
+
+    private Job job() {
+        return scene.catalogue.jobs().stream().toList().getLast();
+    }
+
+    private void beginMerge() {
+        scene.request(new Wish.Merge(1, 2));
+        scene.write(job().at(Job.Step.WRITE));
+    }
+
+    /** Checks that a node that starts now finds these shards. */
+    private void assertShards(Integer... ids) {
+        assertThat(scene.catalogue.listed()).map(Catalogue.Listed::id).containsExactlyInAnyOrder(ids);
+        assertThat(ShardMap.UNSHARDED.with(scene.catalogue, List.of(Scene.ROOT)).shards())
+                .map(ShardMap.Shard::id)
+                .containsExactly(ids);
+    }
+
+    // ---- Lost shards ----
+
+    @Test
+    void onlyAReplicaFromBeforeASplitIsGivenUpAndItNeverGetsTheEpoch() {
+        survive(LOWER);
+        assertThatThrownBy(() -> plan(1, null)).hasMessageContaining("recover 1 --from c");
+        survive(FIRST);
+        lose(1);
+        scene.add("d:1", 1).descriptor = FIRST;
+        recoverLost(1, FIRST);
+        assertThat(scene.catalogue.listed(1)).isEqualTo(new Catalogue.Listed(LOWER, RestoredRow.awaiting("d"), 1));
+        assertThat(RecoverySteps.orders(scene.catalogue, scene.picture())).isEmpty();
+        assertThat(plan(1, FIRST).row().epoch()).as("a repetition").isEqualTo(2);
+    }
+
+    @Test
+    void theArchiveOfAParentServesOnlyIfItEndsBeforeTheSplit() {
+        assertThat(plan(2, FIRST).order().archive()).isEqualTo(1);
+        assertThat(plan(2, FIRST).isPartial()).isFalse();
+        assertThatThrownBy(() -> plan(2, LOWER)).hasMessageContaining("no restored store of shard 2");
+        assertThat(plan(1, LOWER.split(bytes("g"), 3, THREE)).isPartial())
+                .as("a split that the cluster has lost")
+                .isTrue();
+    }
+
+    @Test
+    void aSplitIsCancelledUnlessANodeOrTheArchiveKnowsItsChild() {
+        Descriptor split = LOWER.split(bytes("g"), 3, THREE);
+        scene.request(new Wish.SplitAt(bytes("g")));
+        scene.write(job().linking());
+        lose(1);
+        assertThatThrownBy(() -> plan(3, null)).hasMessageContaining("Recover shard 1 first");
+        assertThat(plan(3, child(split)).row().descriptor()).isEqualTo(child(split));
+        assertThat(plan(1, split).row().descriptor()).isEqualTo(split);
+        assertThat(plan(1, LOWER, split).row().descriptor()).isEqualTo(split);
+        assertThat(plan(1, LOWER, child(split)).row().descriptor().range()).isEqualTo(split.range());
+        recoverLost(1, LOWER);
+        assertThat(job().step()).isEqualTo(Job.Step.CANCELLED);
+        assertThat(plan(1, null, split).row().descriptor())
+                .as("a returning node remembers the split")
+                .isEqualTo(LOWER);
+    }
+
+    // ---- Merges that no node knows ----
+
+    @Test
+    void theTargetCancelsBeforeTheSourceIsRecovered() {
+        beginMerge();
+        lose(1, 2);
+        assertThatThrownBy(() -> recover(UPPER)).hasMessageContaining("recover shard 1 first");
+        assertThatThrownBy(() -> recoverLost(2, null)).hasMessageContaining("recover shard 1 first");
+        scene.group(LOWER, THREE);
+        recover(UPPER);
+        assertThat(job().isCancelling()).isTrue();
+        assertThat(scene.catalogue.epoch(2)).isZero();
+        scene.write(job().cancelled(1, "done"));
+        recover(UPPER);
+        assertThat(scene.catalogue.epoch(2)).isEqualTo(1);
+    }
+
+    @Test
+    void aRecoveredTargetCancelsItsMerge() {
+        beginMerge();
+        lose(1);
+        recover(LOWER);
+        assertThat(job().isCancelling()).isTrue();
+    }
+
+    // ---- Known merges ----
+
+    @Test
+    void aSurvivorMustHaveAKnownMerge() {
+        survive(UPPER);
+        assertThatThrownBy(() -> RecoveryCheck.plan(2, "c", survivors, List.of(), MERGE, scene.catalogue))
+                .hasMessageContainingAll("merged into shard 3", "recover 2 --empty");
+        survive(SOURCE);
+        assertThat(RecoveryCheck.plan(2, "c", survivors, List.of(), MERGE, scene.catalogue))
+                .isNotNull();
+        survive(LOWER, 3);
+        assertThat(RecoveryCheck.plan(1, "c", survivors, List.of(3), MERGE, scene.catalogue))
+                .isNotNull();
+
+        beginMerge();
+        lose(2);
+        scene.group(MERGED, THREE);
+        assertThatThrownBy(() -> recover(UPPER)).as("the root's leader").hasMessageContaining("merged into shard 3");
+        assertThatThrownBy(() -> plan(2, UPPER, MERGED)).hasMessageContaining("recover 2 --empty");
+    }
+
+    @Test
+    void aTargetBecomesGoneOnlyAfterItsSourceHasFinished() {
+        beginMerge();
+        lose(1);
+        assertThatThrownBy(() -> recoverLost(1, null, TARGET)).hasMessageContaining("recover shard 3 first");
+        assertThat(plan(3, LOWER, TARGET).isPartial()).isTrue();
+        recoverLost(3, LOWER, TARGET);
+        assertShards(3);
+        assertThat(job().step()).isEqualTo(Job.Step.TRIM);
+        assertThat(MergeRecovery.finishes(scene.catalogue, scene.picture())).isEmpty();
+
+        scene.group(MERGED, THREE);
+        assertThatThrownBy(() -> recoverLost(1, null)).hasMessageContaining("shard 2 has not finished");
+        assertThat(MergeRecovery.finishes(scene.catalogue, scene.picture()))
+                .containsExactly(new Order.FinishMerge("a", 2, 3, 0));
+        scene.group(SOURCE, THREE);
+        assertThat(MergeRecovery.finishes(scene.catalogue, scene.picture())).isEmpty();
+        recoverLost(1, null);
+        assertThat(scene.catalogue.isGone(1)).isTrue();
+        assertShards(3);
+    }
+
+    @Test
+    void ofTwoLostPartnersTheSourceGoesFirst() {
+        beginMerge();
+        lose(1, 2);
+        scene.group(MERGED, THREE);
+        assertThatThrownBy(() -> recoverLost(2, null, MERGED)).hasMessageContaining("does not list shard 3 yet");
+        scene.succeed(MergeSteps.next(job(), scene.catalogue, scene.picture(), Duration.ZERO, Duration.ZERO));
+        Action.Ask ask =
+                (Action.Ask) MergeSteps.next(job(), scene.catalogue, scene.picture(), Duration.ZERO, Duration.ZERO);
+        scene.succeed(ask.then().apply(new byte[] {77, 0, 0, 0, 0, 0, 0, 0}));
+        assertThatThrownBy(() -> recoverLost(1, null)).hasMessageContaining("recover 2 --empty' first");
+        recoverLost(2, null);
+        recoverLost(1, null);
+        assertThat(scene.catalogue.retired()).isEmpty();
+        assertShards(3);
+        assertThatThrownBy(() -> RecoveryCheck.checkBasics(1, null, scene.catalogue, Scene.NODES))
+                .hasMessageContaining("is removed");
+    }
+
+    // ---- A recovered root ----
+
+    /** Writes what the root has lost. No new shard may get an id before. */
+    private void catchUp() {
+        scene.replica("a", 0).term = Epochs.firstTerm(1);
+        for (int writes = 0; !LostMerges.next(scene.catalogue, scene.picture()).isEmpty(); writes++) {
+            assertThatThrownBy(() -> RecoveryCheck.requireAllIds(scene.catalogue, scene.picture()))
+                    .hasMessageContaining("root was recovered");
+            scene.catalogue = scene.catalogue.with(LostMerges.next(scene.catalogue, scene.picture()));
+            assertThat(writes).isLessThan(5);
+        }
+    }
+
+    @Test
+    void aRecoveredRootListsAMergedShardAndRetiresItsPartners() {
+        scene.write(new Catalogue.Pinned(bytes("m"), true));
+        scene.group(TARGET, THREE);
+        scene.group(MERGED, THREE);
+        scene.replica("a", 3).leads = false;
+        catchUp();
+        assertShards(3);
+        assertThat(scene.catalogue.retired()).map(Catalogue.Listed::id).containsExactly(1, 2);
+        assertThat(scene.catalogue.pins()).isEmpty();
+    }
+
+    @Test
+    void aRecoveredRootFindsTheShardsAfterSeveralMergesAndGivesNoGoneIdAgain() {
+        beginMerge();
+        Descriptor left = MERGED.split(bytes("g"), 4, THREE);
+        Descriptor middle = child(left).split(bytes("t"), 5, THREE);
+        lose(1, 2);
+        scene.group(left.mergeWith(middle, 6).first(), THREE);
+        catchUp();
+        assertThat(scene.catalogue.isGone(5))
+                .as("its nodes may have yet to join")
+                .isFalse();
+        scene.group(child(middle), THREE);
+        catchUp();
+        assertShards(6, 5);
+        assertThat(List.of(1, 2, 3, 4)).allMatch(scene.catalogue::isGone);
+        assertThat(scene.catalogue.runningJobs()).isEmpty();
+        assertThat(scene.catalogue.nextShardId()).isEqualTo(7);
+        RecoveryCheck.requireAllIds(scene.catalogue, scene.picture());
+    }
+
+    @Test
+    void aRecoveredRootCancelsAnOrphanIntakeAndContinuesAboveItsNumbers() {
+        MergePlan plan = new MergePlan(40, 9, LOWER.version(), UPPER, 0);
+        scene.replica("a", 1).intake = new Intake(plan, true, Intake.Position.START, 0, 0);
+        lose(2);
+        assertThatThrownBy(() -> recover(UPPER)).hasMessageContaining("has yet to cancel");
+        scene.group(UPPER, THREE);
+        catchUp();
+        Action next = MergeSteps.next(job(), scene.catalogue, scene.picture(), Duration.ZERO, Duration.ZERO);
+        assertThat(((Action.Ask) next).order()).isEqualTo(new Order.Merge("a", 1, Order.Merge.Verb.CANCEL, plan));
+        assertThat(List.of(scene.catalogue.nextJobNumber(), scene.catalogue.nextShardId()))
+                .containsExactly(41L, 10);
+    }
+
+    @Test
+    void aRecoveredRootLearnsTheGoneIdOfAClosedIntake() {
+        beginMerge();
+        Job stale = job();
+        MergePlan plan = new MergePlan(40, 9, LOWER.version(), UPPER, 0);
+        scene.replica("a", 1).intake = new Intake(plan, false, Intake.Position.START, 0, 0);
+        catchUp();
+        assertThat(scene.catalogue.isGone(9)).isTrue();
+        assertThat(scene.catalogue.nextJobNumber()).isEqualTo(41);
+
+        scene.replica("a", 1).intake =
+                new Intake(new MergePlan(50, 12, LOWER.version(), UPPER, 0), true, Intake.Position.START, 0, 0);
+        catchUp();
+        assertThat(requireNonNull(scene.catalogue.job(stale.number())).step()).isEqualTo(Job.Step.CANCELLED);
+        assertThat(scene.catalogue.runningJobs()).map(Job::number).containsExactly(50L);
+    }
+}
