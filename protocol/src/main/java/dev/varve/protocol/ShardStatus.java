@@ -325,8 +325,8 @@ public record ShardStatus(
     /**
      * Why a rule of the balancer cannot do its work.
      *
-     * @param rule {@code replace}, {@code count}, {@code zones}, {@code drain}, {@code size}, {@code space},
-     *     {@code spread} or {@code leaders}
+     * @param rule {@code replace}, {@code count}, {@code zones}, {@code drain}, {@code keep}, {@code merge},
+     *     {@code size}, {@code space}, {@code load}, {@code spread} or {@code leaders}
      * @param cause one of the constants of this class
      * @param text the cause and the remedy in sentences, which name no key
      */
@@ -360,6 +360,12 @@ public record ShardStatus(
 
         /** The shard has only one collection, or one kept prefix. */
         public static final String NO_KEY = "no-key";
+
+        /** A shard of a kept prefix lacks a replica, or rests after a cancelled job. */
+        public static final String NOT_READY = "not-ready";
+
+        /** The cluster is below level 9, so the balancer merges nothing and ignores the load. */
+        public static final String LEVEL = "level";
 
         private void write(JsonWriter json) {
             json.text("rule", rule);

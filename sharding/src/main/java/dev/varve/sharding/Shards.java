@@ -8,6 +8,7 @@ import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.JobListener;
+import dev.varve.sharding.jobs.LoadMeter;
 import dev.varve.storage.io.Environment;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,7 @@ public final class Shards {
     private static final Shards NONE = new Shards();
 
     private final MapKeeper keeper = new MapKeeper();
+    private final LoadMeter load = new LoadMeter();
     private final @Nullable Node node;
     private final ShardAdmin admin;
 
@@ -41,6 +43,7 @@ public final class Shards {
             String zone,
             JobListener listener) {
         keeper.follow(host);
+        load.serve(host, environment.ticker()::nanos);
         ShardRouter router = new ShardRouter(this, host, environment.ticker(), waiting, threads);
         this.node = new Node(host, environment, blocking, router);
         this.admin = ShardAdmin.start(host, keeper, environment, zone, listener);
@@ -108,6 +111,11 @@ public final class Shards {
     /** Returns the calls to the leaders of the shards. A single server has none. */
     public ShardCalls calls() {
         return router().calls();
+    }
+
+    /** Returns the meter that tells the balancer of the requests of this node's clients. */
+    public LoadMeter load() {
+        return load;
     }
 
     /** Returns the calls of operators. */

@@ -4,6 +4,7 @@ import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.Durations;
 import dev.varve.cli.ExitCode;
+import dev.varve.cli.Failure;
 import dev.varve.cli.OutputFormat;
 import dev.varve.cli.OutputOptions;
 import dev.varve.cli.Printable;
@@ -14,6 +15,7 @@ import dev.varve.protocol.ShardStatus;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -24,7 +26,7 @@ abstract sealed class BalancerCommand implements Callable<Integer> {
 
     private static final String OUTPUT = "-o json prints the answer of /v1/shards.";
 
-    private final Console console;
+    final Console console;
 
     @Mixin
     private ConnectionOptions connection = new ConnectionOptions();
@@ -38,11 +40,13 @@ abstract sealed class BalancerCommand implements Callable<Integer> {
 
     int run(ShardClient.Settings wanted) throws IOException {
         ShardStatus status;
+        SettingEffect effect;
         try (VarveClient client = connection.connect()) {
-            status = new ShardClient(client, console, connection.timeout()).set(wanted);
+            ShardClient shards = new ShardClient(client, console, connection.timeout());
+            effect = preview(shards, wanted);
+            status = shards.set(wanted);
         }
-        if (output.format() != OutputFormat.TABLE) {
-            console.println(Printable.json(status.toJson().strip()));
+        if (printsJson(status, effect)) {
             return ExitCode.OK;
         }
         for (String line : ShardText.settings(status)) {
@@ -51,12 +55,28 @@ abstract sealed class BalancerCommand implements Callable<Integer> {
         return ExitCode.OK;
     }
 
+    /** Shows what some settings would do, if that is known. Throws if they must not be made. */
+    @Nullable
+    SettingEffect preview(ShardClient shards, ShardClient.Settings wanted) throws IOException {
+        return null;
+    }
+
+    /** Prints the JSON form, or returns false if that is not wanted. */
+    boolean printsJson(ShardStatus status, @Nullable SettingEffect effect) throws IOException {
+        if (output.format() == OutputFormat.TABLE) {
+            return false;
+        }
+        String json = status.toJson().strip();
+        console.println(Printable.json(effect == null ? json : effect.addTo(json)));
+        return true;
+    }
+
     /** Pauses the balancer. */
     @Command(
             name = "pause",
             description = {
                 "Pauses the balancer.",
-                "It then splits, moves and replaces nothing. Running jobs go on, and you can still split and move by hand.",
+                "It then splits, merges, moves and replaces nothing. Running jobs go on, and you can still do all that by hand.",
                 OUTPUT
             })
     static final class Pause extends BalancerCommand {
@@ -92,10 +112,14 @@ abstract sealed class BalancerCommand implements Callable<Integer> {
             name = "set",
             description = {
                 "Changes the size limit and the waits of the balancer.",
-                "Without an option it shows them.",
-                OUTPUT
+                "Without an option it shows them. It first says what the change would do to the present data. It asks"
+                        + " if the splits would take more than half of the free places for splits.",
+                "-o json prints the answer of /v1/shards, and those figures in the field 'effect'."
             })
     static final class Limits extends BalancerCommand {
+
+        /** The leader of a shard measures its new data within about this time. */
+        private static final long MEASURE_NANOS = TimeUnit.SECONDS.toNanos(7);
 
         @Option(
                 names = "--max-shard-size",
@@ -116,8 +140,12 @@ abstract sealed class BalancerCommand implements Callable<Integer> {
                 names = "--rest",
                 paramLabel = "TIME",
                 converter = Durations.class,
-                description = "Leave a replica or a leader in place for so long after it has moved. At first 10m.")
+                description =
+                        "Leave a replica or a leader in place for so long after it has moved. Small, idle shards are merged after three times as long. At first 10m.")
         private @Nullable Duration rest;
+
+        @Option(names = "--yes", description = "Do not ask before a size limit that causes many splits.")
+        private boolean yes;
 
         Limits(Console console) {
             super(console);
@@ -130,6 +158,53 @@ abstract sealed class BalancerCommand implements Callable<Integer> {
             }
             return run(new ShardClient.Settings(
                     null, maxShardBytes, seconds("--replace-after", replaceAfter), seconds("--rest", rest)));
+        }
+
+        @Override
+        @Nullable
+        SettingEffect preview(ShardClient shards, ShardClient.Settings wanted) throws IOException {
+            ShardStatus status = maxShardBytes == null && replaceAfter == null ? null : before(shards, wanted);
+            if (status == null || status.balancer() == null) {
+                return null;
+            }
+            SettingEffect effect = SettingEffect.of(status, wanted);
+            effect.lines(wanted).forEach(console::say);
+            if (effect.needsConfirmation() && !yes) {
+                String warning = "The splits would take more than half of the free places.";
+                if (!console.canAsk()) {
+                    var _ = printsJson(status, effect);
+                    throw new Usage(warning + " Check the unit of --max-shard-size. To confirm it, add --yes. Nothing"
+                            + " was changed.");
+                } else if (!console.confirm(warning + " Set this limit?")) {
+                    throw new Failure("Nothing was changed.");
+                }
+            }
+            return effect;
+        }
+
+        /** Returns the list before the change; null if it cannot be read, and no question depends on it. */
+        private @Nullable ShardStatus before(ShardClient shards, ShardClient.Settings wanted) throws IOException {
+            ShardStatus status;
+            try {
+                status = shards.status();
+            } catch (Failure e) {
+                if (yes || maxShardBytes == null) {
+                    return null;
+                }
+                throw new Failure(
+                        "Cannot tell what the limit would do: " + e.getMessage() + " To set it anyway, add"
+                                + " --yes. Nothing was changed.",
+                        e);
+            }
+            long began = console.ticker().nanos();
+            while (!yes
+                    && status.balancer() != null
+                    && !SettingEffect.of(status, wanted).needsConfirmation()
+                    && SettingEffect.mayNeedConfirmation(status, wanted)
+                    && console.ticker().nanos() - began < MEASURE_NANOS) {
+                status = shards.next();
+            }
+            return status;
         }
 
         private static @Nullable Long seconds(String option, @Nullable Duration time) {

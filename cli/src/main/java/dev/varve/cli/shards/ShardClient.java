@@ -177,12 +177,12 @@ public final class ShardClient {
         }
     }
 
-    /** Forbids splits inside a prefix, or allows them again. */
-    void keep(byte[] prefix, boolean kept) throws IOException {
+    /** Forbids splits inside a prefix, or allows them again. Returns a list that shows it. */
+    ShardStatus keep(byte[] prefix, boolean kept) throws IOException {
         send(kept ? "PUT" : "DELETE", new RequestTarget(Routes.SHARDS_KEPT).with(QueryParameters.PREFIX, prefix));
         ShownKey shown = ShownKey.shortened(prefix);
         // Long prefixes can look alike in the list.
-        await(NOT_SHOWN, status -> status.kept().contains(shown) == kept || (!kept && shown.isCut()));
+        return await(NOT_SHOWN, status -> status.kept().contains(shown) == kept || (!kept && shown.isCut()));
     }
 
     /** Settings of the balancer. Those that are null stay as they are. */

@@ -611,6 +611,73 @@ class ShardsCommandTest {
                 .containsExactly("PUT /v1/shards/kept?prefix=bull%3A", "DELETE /v1/shards/kept?prefix=bull%3A");
     }
 
+    private static ShardStatus keeping(List<ShardStatus.Obstacle> obstacles, Shard... shards) {
+        return new ShardStatus(
+                3,
+                List.of(shards),
+                List.of(ShownKey.of("q:")),
+                List.of(),
+                status(List.of(), shards).nodes(),
+                new ShardStatus.Balancer(false, 16L << 30, 16L << 30, 600, 600, 0, obstacles));
+    }
+
+    @Test
+    void aSplitPrefixIsReportedOnlyWhenOneShardHasIt() {
+        changeStatus = 204;
+        Shard last = shard(3, "q:7", null, "a:leader");
+        ShardStatus.Obstacle full = new ShardStatus.Obstacle("keep", "no-room", 3, "a", "The disk is full.");
+        lists.add(keeping(List.of(full), shard(1, null, "q:3", "a:leader"), shard(2, "q:3", "q:7", "a:leader"), last));
+        assertThat(shell.runOutOfTime("shards", "keep", "q:")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("The disk is full. The prefix is kept");
+        assertThat(shell.out()).isEmpty();
+
+        lists.add(keeping(List.of(), shard(4, null, "q:7", "a:leader"), last));
+        lists.add(keeping(List.of(), shard(4, null, "q:", "a:leader"), shard(5, "q:", null, "a:leader")));
+        assertThat(shell.run("shards", "keep", "q:")).isZero();
+        assertThat(shell.err()).containsSubsequence("lies in 3 shards", "lies in 2 shards");
+        assertThat(shell.out()).isEqualTo("The keys that begin with 'q:' stay in one shard.\n");
+    }
+
+    private static ShardStatus sized(long limit, long liveBytes, long dataBytes) {
+        Shard shard = new Shard(1, null, null, "a", liveBytes, liveBytes, dataBytes, List.of());
+        return new ShardStatus(
+                3,
+                List.of(shard),
+                List.of(),
+                List.of(),
+                Stream.of("a", "b", "c")
+                        .map(name -> new Node(name, true, 1, 16, 1 << 30))
+                        .toList(),
+                new ShardStatus.Balancer(false, limit, limit, 600, 600, 0, List.of()));
+    }
+
+    @Test
+    void aLimitThatWouldTakeMostPlacesNeedsAYes() {
+        changeStatus = 204;
+        lists.add(sized(1 << 30, 25 << 20, 0)); // The data are not measured yet.
+        lists.add(sized(1 << 30, 25 << 20, 25 << 20));
+        assertThat(shell.run("shards", "set", "--max-shard-size=1MiB", "-o", "json"))
+                .isEqualTo(ExitCode.USAGE);
+        assertThat(shell.err()).contains("about 47 splits", "places for 11 splits", "--yes", "Nothing was changed");
+        assertThat(shell.out()).contains("\"splits\":47,\"freePlaces\":11", "\"needsConfirmation\":true");
+        assertThat(ShardStatus.parse(shell.out())).isEqualTo(lists.element());
+        shell.typed = "";
+        assertThat(shell.input("\n".getBytes(UTF_8)).run("shards", "set", "--max-shard-size=1MiB"))
+                .isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("[y/N]");
+        assertThat(changes).isEmpty();
+
+        lists.add(sized(16 << 20, 25 << 20, 25 << 20));
+        assertThat(shell.run("shards", "set", "--max-shard-size=16MiB")).isZero();
+        assertThat(shell.err()).contains("about 1 split.").doesNotContain("[y/N]");
+        lists.add(sized(1 << 20, 25 << 20, 25 << 20));
+        assertThat(shell.run("shards", "set", "--max-shard-size=1MiB", "--yes")).isZero();
+        assertThat(shell.run("shards", "set", "--max-shard-size=1MiB"))
+                .as("it adds no split")
+                .isZero();
+        assertThat(changes).hasSize(3);
+    }
+
     @Test
     void theListDrawsShardsByNodeAndNamesTheirProblems() {
         lists.add(status(

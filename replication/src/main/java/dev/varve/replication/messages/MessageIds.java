@@ -122,11 +122,17 @@ public final class MessageIds {
     /** Orders a node to make the new replica of such a shard. */
     public static final int SHARD_REBIRTH = 115;
 
+    /** Asks a node for the requests of its clients, by shard. */
+    public static final int SHARD_LOAD = 116;
+
+    /** Asks the leader of a shard for the size of a range of its keys. */
+    public static final int SHARD_RANGE_SIZE = 117;
+
     /**
      * The highest number that a node answers, which it reports in its status. Nodes of 0.4.0 report {@link #PROGRESS},
      * but also answer the messages of shards up to {@link #SHARD_COMPARE}.
      */
-    public static final int NEWEST = SHARD_REBIRTH;
+    public static final int NEWEST = SHARD_RANGE_SIZE;
 
     /** The highest number that nodes answer that do not report one. */
     public static final int NEWEST_UNREPORTED = RELEASE;

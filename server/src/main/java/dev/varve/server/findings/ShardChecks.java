@@ -479,7 +479,7 @@ final class ShardChecks {
         return new Finding(
                 limit ? "shard-limit" : "shard-balancer",
                 obstacle.cause().equals(Obstacle.PAUSED)
-                                || Set.of("spread", "leaders").contains(obstacle.rule())
+                                || Set.of("merge", "load", "spread", "leaders").contains(obstacle.rule())
                         ? NOTE
                         : WARNING,
                 obstacle.node(),
@@ -517,7 +517,8 @@ final class ShardChecks {
                 "Shard " + id + " gets " + Math.round(100 * Math.min(1, most.getValue() / total))
                         + "% of the load, with " + Words.count(Math.round(most.getValue()), "request") + " a second.",
                 divisible
-                        ? "'varve top --once' shows the middle of its load. Split there with 'varve shards split KEY',"
+                        ? "The balancer splits a shard that stays above 1,000 requests a second. Otherwise 'varve top"
+                                + " --once' shows the middle of its load. Split there with 'varve shards split KEY',"
                                 + " and move the new shard to other nodes with 'varve shards move'."
                         : "No split would divide this load: most of it goes to one key or kept prefix. 'varve top'"
                                 + " shows the busiest keys and clients."));

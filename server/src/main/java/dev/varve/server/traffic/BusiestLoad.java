@@ -6,6 +6,7 @@ import dev.varve.protocol.TopLoad;
 import dev.varve.redis.Database;
 import dev.varve.server.traffic.LoadWindow.Dimension;
 import dev.varve.sharding.catalogue.ShardMap;
+import dev.varve.sharding.jobs.LoadMeter;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -30,6 +31,7 @@ public final class BusiestLoad {
     private final Supplier<ShardMap> shards;
     private final LoadWindow recent = new LoadWindow(10);
     private final LoadWindow longer = new LoadWindow(300);
+    private LoadMeter balancer = new LoadMeter();
 
     /** The present slices of both windows. */
     private record Slices(LoadWindow.Slice recent, LoadWindow.Slice longer) {
@@ -45,6 +47,11 @@ public final class BusiestLoad {
         this.startNanos = ticker.getAsLong();
         this.random = random;
         this.shards = shards;
+    }
+
+    /** Also gives the samples of shards to the balancer from now on. */
+    synchronized void feed(LoadMeter meter) {
+        balancer = meter;
     }
 
     /** Adds a sample that stands for so many requests. */
@@ -83,6 +90,7 @@ public final class BusiestLoad {
         boolean spans = !keys.stream().allMatch(home::has);
         slices.recent.shards.add(home.id(), spans, keys.getFirst(), amounts, random);
         slices.longer.shards.add(home.id(), spans, keys.getFirst(), amounts, random);
+        balancer.add(home.id(), keys, amounts.requests(), random);
     }
 
     private static void addKey(byte[] key, Amounts amounts, Slices slices) {

@@ -29,9 +29,10 @@ public final class Traffic {
         this.pauses = new GcPauses(GcPauses::jvmMillis);
     }
 
-    /** Explains slow requests by the waits of this store from now on. */
+    /** Explains slow requests by the waits of this store from now on, and tells its balancer of the load. */
     public void serve(ServedStore store) {
         served = store;
+        busiest.feed(Shards.of(store).load());
     }
 
     private ShardMap shardMap() {

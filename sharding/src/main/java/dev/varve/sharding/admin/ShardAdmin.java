@@ -143,7 +143,7 @@ public final class ShardAdmin {
                 node -> node.losses.recover(shard, from, isEmpty, confirmed, sender, node.peers.at(deadlineNanos)));
     }
 
-    /** Forbids splits between the keys that begin with a prefix. */
+    /** Forbids splits inside a prefix. A split prefix raises the cluster to level 9, and the balancer then joins it. */
     public CompletableFuture<Void> keep(byte[] prefix, Sender sender, long deadlineNanos) {
         return request(new Wish.Keep(prefix, true), sender, deadlineNanos).thenAccept(_ -> {});
     }

@@ -20,8 +20,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses the next splits, moves and transfers. The {@linkplain Rule rules} take their turns in order. So a later rule
- * gets only the shards and nodes that the earlier ones have left idle.
+ * Chooses the next splits, merges, moves and transfers. The {@linkplain Rule rules} take their turns in order. So a
+ * later rule gets only the shards and nodes that the earlier ones have left idle.
  *
  * <p>The rules cannot undo each other. No move of a working replica adds to the replicas that share a zone. Only a full
  * disk is relieved, by a node that stays emptier, and the rules that even things out fill no disk that far.
@@ -35,6 +35,7 @@ public final class Balancer {
     private static final int EMPTY_PARTS = 4;
 
     private final Draft draft;
+    private final LeaderRule leaders;
     private final List<Shard> shards;
     private final int replicas;
     private final Set<Integer> empty;
@@ -42,30 +43,44 @@ public final class Balancer {
     /** True if an urgent move waits for a busy node. Moves that can wait must then not take its turn. */
     private boolean waiting;
 
-    private Balancer(ClusterPicture picture) {
-        this.draft = new Draft(picture);
+    private Balancer(ClusterPicture picture, Trends trends) {
+        this.draft = new Draft(picture, trends);
+        this.leaders = new LeaderRule(draft);
         this.shards = picture.shards();
         this.replicas = picture.replicas();
         this.empty = picture.emptyShards().stream().map(Shard::id).collect(Collectors.toSet());
     }
 
-    /** Returns the steps that can begin now. Equal pictures give equal plans. */
-    public static Plan plan(ClusterPicture picture) {
-        return new Balancer(picture).plan();
+    /** Returns the steps that can begin now. Equal arguments give equal plans. */
+    public static Plan plan(ClusterPicture picture, Trends trends) {
+        return new Balancer(picture, trends).plan();
     }
 
     private Plan plan() {
+        if (!draft.trends.allowed()) {
+            draft.obstacle(
+                    Rule.MERGE,
+                    Cause.LEVEL,
+                    0,
+                    null,
+                    () -> "The balancer merges no shards and ignores their load, since the cluster is below level 9."
+                            + " When all nodes are upgraded, restart one with --min-level 9. Versions before 0.5.0"
+                            + " then cannot open the data.");
+        }
         RootVotes.plan(draft);
         replace();
         count();
         zones();
         drain();
+        KeepRule.plan(draft);
+        MergeRule.plan(draft);
         size();
         space();
+        LoadRule.plan(draft);
         if (!waiting) {
             spread();
         }
-        leaders();
+        leaders.plan();
         return draft.plan();
     }
 
@@ -117,7 +132,11 @@ public final class Balancer {
                 .values());
         for (Shard shard : shards) {
             List<Host> voters = draft.voters(shard);
-            if (sharesZone(voters) && shard.isWhole() && draft.isIdle(shard) && voters.size() == replicas) {
+            if (sharesZone(voters)
+                    && !shard.retires()
+                    && shard.isWhole()
+                    && draft.isIdle(shard)
+                    && voters.size() == replicas) {
                 voters.stream()
                         .filter(from -> !rests(shard, from))
                         .filter(from -> oneOfEach.stream().anyMatch(to -> zoneCost(shard, from, to) < 0))
@@ -149,7 +168,7 @@ public final class Balancer {
         }
         for (Host from : draft.hosts) {
             if (from.draining) {
-                handOver(Rule.DRAIN, from, _ -> true, _ -> true);
+                leaders.drain(from);
             }
         }
     }
@@ -157,7 +176,7 @@ public final class Balancer {
     private void size() {
         shards.stream()
                 .filter(shard -> shard.ownBytes() > draft.splitBytes && shard.isWhole() && draft.isIdle(shard))
-                .filter(shard -> !shard.past().splitRests())
+                .filter(shard -> !shard.retires() && !shard.past().splitRests())
                 .sorted(comparingLong(Shard::ownBytes).reversed())
                 .forEach(this::split);
     }
@@ -190,8 +209,11 @@ public final class Balancer {
                 return;
             }
         }
-        if (shard.current().size() == voters.size() && voters.stream().noneMatch(host -> host.splits)) {
-            draft.split(shard, childBytes);
+        if (draft.isSound(shard)) {
+            int parts = (int) (shard.ownBytes() / childBytes);
+            String reason =
+                    "it has " + Figures.size(shard.ownBytes()) + ", and the limit is " + Figures.size(draft.splitBytes);
+            draft.splitUnlessBusy(new Plan.Split(Rule.SIZE, shard.id(), parts, childBytes, null, reason));
         }
     }
 
@@ -213,11 +235,17 @@ public final class Balancer {
                     full,
                     "'" + full.name + "' has " + full.held + " replicas, and splits stop at "
                             + full.capacity.splitLimit() + ". "
-                            + (blamed ? empties + " of them are empty, and shards are never merged. " : "")
+                            + (blamed ? empties + " of them are empty" + whyUnmerged() : "")
                             + "Add a node, or raise a small --memory.");
         } else if (!rests(shard, full)) {
             var _ = moveToBest(Rule.SIZE, shard, full, targets);
         }
+    }
+
+    private String whyUnmerged() {
+        return draft.trends.allowed()
+                ? ". The balancer merges unpinned ones after three rests, and 'varve shards merge' does so at once. "
+                : ", and the balancer merges them only after --min-level 9. ";
     }
 
     private void cannotSplit(Cause cause, Shard shard, @Nullable Host host, String why) {
@@ -254,7 +282,7 @@ public final class Balancer {
                     .filter(to -> to.fullness(shard.sizeBytes()) <= from.fullness(-shard.sizeBytes()))
                     .filter(to -> accepts(shard, from, to, Host.FULL))
                     .toList();
-            if (!targets.isEmpty() && !draft.isTiny(shard)) {
+            if (!targets.isEmpty() && !draft.isTiny(shard) && !shard.retires()) {
                 possible = true;
                 if (mayMove(shard, from) && moveToBest(Rule.SPACE, shard, from, targets)) {
                     break;
@@ -308,6 +336,8 @@ public final class Balancer {
         String byHand = ", or give it a replica with 'varve shards move'.";
         if (richer.isEmpty()) {
             return null;
+        } else if (!to.hasSparePlaces() && to.leaving > 0) {
+            return null;
         } else if (!to.hasSparePlaces()) {
             return "its memory allows no more beside those for splits. Raise its --memory.";
         } else if (!to.staysBelow(Host.ROOMY, 0)) {
@@ -316,6 +346,7 @@ public final class Balancer {
         }
         List<Offer> offers = richer.stream()
                 .flatMap(from -> from.shards.stream().map(shard -> new Offer(shard, from)))
+                .filter(offer -> !offer.shard.retires())
                 .filter(offer -> !offer.shard.voters().contains(to.name) && zoneCost(offer.shard, offer.from, to) <= 0)
                 .toList();
         List<Offer> fitting = offers.stream()
@@ -355,33 +386,6 @@ public final class Balancer {
                 .filter(shard -> accepts(shard, from, to, Host.ROOMY))
                 .min(comparingLong(shard -> Math.abs(shard.sizeBytes() - idealBytes)))
                 .ifPresent(shard -> draft.move(Rule.SPREAD, shard, from, to));
-    }
-
-    /** A leader with a full disk hands over by itself, so such a node gets none. */
-    private void leaders() {
-        for (Host from : sorted(draft.usable, comparingInt(host -> -host.leads))) {
-            handOver(
-                    Rule.LEADERS,
-                    from,
-                    shard -> shard.isWhole() && !shard.past().leaderRests(),
-                    to -> to.leads + 2 <= from.leads && to.staysBelow(Host.FULL, 0));
-        }
-        for (Host to : draft.usable) {
-            if (!to.staysBelow(Host.FULL, 0) && to.shards.stream().anyMatch(shard -> isLedByBusier(shard, to))) {
-                draft.obstacle(
-                        Rule.LEADERS,
-                        Cause.NO_TARGET,
-                        0,
-                        to,
-                        () -> "'" + to.name + "' leads fewer shards than other nodes, and gets no more, because its"
-                                + " disk is too full. Free some space there, or add a node.");
-            }
-        }
-    }
-
-    private boolean isLedByBusier(Shard shard, Host than) {
-        String leader = shard.leader();
-        return leader != null && draft.host(leader).leads >= than.leads + 2;
     }
 
     // ---- Their steps ----
@@ -467,25 +471,12 @@ public final class Balancer {
         return best != null;
     }
 
-    /** Transfers one shard of a leader, to the node that leads the fewest. */
-    private void handOver(Rule rule, Host from, Predicate<Shard> mayChange, Predicate<Host> mayLead) {
-        record Heir(Shard shard, Host host) {}
-        from.shards.stream()
-                .filter(shard -> !from.transfers && from.name.equals(shard.leader()))
-                .filter(shard -> draft.isIdle(shard) && mayChange.test(shard))
-                .flatMap(shard -> draft.voters(shard).stream()
-                        .filter(to -> to.isUsable() && !to.transfers && mayLead.test(to))
-                        .filter(to -> shard.current().contains(to.name))
-                        .map(to -> new Heir(shard, to)))
-                .min(comparingInt(heir -> heir.host.leads))
-                .ifPresent(heir -> draft.lead(rule, heir.shard, from, heir.host));
-    }
-
     // ---- Their limits ----
 
     /** Returns whether a replica may move although its shard does not need that. */
     private boolean mayMove(Shard shard, Host from) {
         return shard.isWhole()
+                && !shard.retires()
                 && draft.isIdle(shard)
                 && shard.leftovers().isEmpty()
                 && !rests(shard, from)

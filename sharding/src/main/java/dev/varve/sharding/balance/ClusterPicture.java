@@ -18,6 +18,9 @@ public record ClusterPicture(
     /** A shard is split before it exceeds this fraction (1/8) of the smallest disk. */
     public static final int DISK_PARTS = 8;
 
+    /** A merge's copy below this fraction (1/1000) of a disk only needs room. So a full node can merge empty shards. */
+    public static final int SMALL_COPY_PARTS = 1000;
+
     /** A shard is empty below this fraction of the size of a full one. */
     static final int EMPTY_PARTS = 1024;
 
@@ -61,6 +64,7 @@ public record ClusterPicture(
      * @param sizeBytes the size of its files, which a move copies
      * @param ownBytes the size of its own keys; negative if that is unknown
      * @param job null unless it has a job, or its members are changing
+     * @param retires true if a merge has retired it, or is about to. It is then repaired and drained, but not balanced
      */
     public record Shard(
             int id,
@@ -73,7 +77,8 @@ public record ClusterPicture(
             long sizeBytes,
             long ownBytes,
             @Nullable Work job,
-            Past past) {
+            Past past,
+            boolean retires) {
 
         boolean isWhole() {
             return leader != null && running.size() == voters.size();
@@ -93,9 +98,16 @@ public record ClusterPicture(
     /**
      * A running job. Only a move names nodes.
      *
-     * @param missingBytes how much the target has yet to fetch
+     * @param missingBytes how much the target of a move or merge has yet to fetch
+     * @param merges true for each shard of a merge
      */
-    public record Work(@Nullable String from, @Nullable String to, long missingBytes) {}
+    public record Work(@Nullable String from, @Nullable String to, long missingBytes, boolean merges) {
+
+        /** Creates a job that is no merge. */
+        public Work(@Nullable String from, @Nullable String to, long missingBytes) {
+            this(from, to, missingBytes, false);
+        }
+    }
 
     /**
      * What has happened to a shard within the time of a rest.
@@ -103,7 +115,7 @@ public record ClusterPicture(
      * @param resting the replicas that were moved. After a job of an operator, all of them
      * @param avoided the targets of cancelled moves
      * @param keyless true if no key for a split was found
-     * @param splitRests true if a split was cancelled
+     * @param splitRests true if a split or a merge was cancelled
      */
     public record Past(
             Set<String> resting, Set<String> avoided, boolean leaderRests, boolean keyless, boolean splitRests) {
@@ -130,6 +142,8 @@ public record ClusterPicture(
     public List<Shard> emptyShards() {
         long largestBytes = shards.stream().mapToLong(Shard::ownBytes).max().orElse(0);
         long leastBytes = Math.max(1, Math.min(splitBytes(), 2 * largestBytes) / EMPTY_PARTS);
-        return shards.stream().filter(shard -> shard.isBelow(leastBytes)).toList();
+        return shards.stream()
+                .filter(shard -> !shard.retires && shard.isBelow(leastBytes))
+                .toList();
     }
 }

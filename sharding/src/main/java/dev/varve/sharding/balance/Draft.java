@@ -20,6 +20,7 @@ final class Draft {
     static final int OBSTACLES_MAX = 32;
 
     final ClusterPicture picture;
+    final Trends trends;
     final long splitBytes;
     final List<Host> hosts;
 
@@ -27,13 +28,15 @@ final class Draft {
     final List<Host> usable;
 
     private final Map<String, Host> byName = new HashMap<>();
+    private final Map<Integer, Shard> byId = new HashMap<>();
     private final Map<Integer, List<Host>> voters = new HashMap<>();
     private final Set<Integer> planned = new HashSet<>();
     private final List<Plan.Step> steps = new ArrayList<>();
     private final List<Obstacle> obstacles = new ArrayList<>();
 
-    Draft(ClusterPicture picture) {
+    Draft(ClusterPicture picture, Trends trends) {
         this.picture = picture;
+        this.trends = trends;
         this.splitBytes = picture.splitBytes();
         this.hosts = picture.nodes().stream()
                 .map(node -> new Host(node, picture.settings().replaceAfter()))
@@ -45,16 +48,18 @@ final class Draft {
 
     private void count(Shard shard) {
         List<Host> own = hosts(shard.voters());
+        byId.put(shard.id(), shard);
         voters.put(shard.id(), own);
         for (Host host : own) {
             host.shards.add(shard);
+            host.leaving += shard.retires() ? 1 : 0;
             host.rewrittenBytes += isUncollected(shard) ? shard.ownBytes() : 0;
         }
         shard.leftovers().forEach(node -> host(node).outgoingBytes += shard.sizeBytes());
         String leader = shard.leader();
         Work job = shard.job();
         if (leader != null) {
-            host(leader).leads++;
+            countLead(shard, host(leader), 1);
         }
         // A move goes on after an election. Without a majority it cannot, and must not hold up others.
         if (job != null && (leader != null || shard.running().size() > own.size() / 2)) {
@@ -65,7 +70,14 @@ final class Draft {
     private void count(Shard shard, Work move) {
         String from = move.from();
         String to = move.to();
+        if (move.merges()) {
+            for (Host host : voters(shard)) {
+                host.merges = true;
+                host.incomingBytes += move.missingBytes();
+            }
+        }
         if (to != null) {
+            host(to).leaving += shard.retires() && !shard.voters().contains(to) ? 1 : 0;
             host(to).incomingBytes += move.missingBytes();
             host(to).receives = true;
             if (shard.leader() != null) {
@@ -74,8 +86,17 @@ final class Draft {
         }
         if (from != null && !from.equals(to)) {
             host(from).outgoingBytes += shard.sizeBytes();
-            host(from).leaving++;
+            host(from).leaving += shard.retires() ? 0 : 1;
         }
+    }
+
+    private void countLead(Shard shard, Host host, int sign) {
+        host.leads += shard.retires() ? 0 : sign;
+        host.ledRate += sign * trends.load().rate(shard.id());
+    }
+
+    Shard shard(int id) {
+        return Objects.requireNonNull(byId.get(id));
     }
 
     Host host(String name) {
@@ -110,6 +131,11 @@ final class Draft {
         return shard.leader() != null && !isBusy(shard);
     }
 
+    /** Returns whether a shard is idle, and all its replicas are up to date. A split or merge needs that. */
+    boolean isSound(Shard shard) {
+        return isIdle(shard) && shard.current().size() == shard.voters().size();
+    }
+
     boolean isBusy(Shard shard) {
         return shard.job() != null || planned.contains(shard.id());
     }
@@ -138,22 +164,40 @@ final class Draft {
         add(new Plan.Move(rule, shard.id(), move.from(), move.to()));
     }
 
-    void split(Shard shard, long childBytes) {
+    /** A node takes part in one split of a plan. */
+    void splitUnlessBusy(Plan.Split split) {
+        Shard shard = shard(split.shard());
+        if (voters(shard).stream().anyMatch(host -> host.splits)) {
+            return;
+        }
         for (Host host : voters(shard)) {
             host.held++;
             host.splits = true;
-            host.rewrittenBytes += childBytes;
+            host.rewrittenBytes += split.childBytes();
         }
         sender(shard).leads++;
-        add(new Plan.Split(Rule.SIZE, shard.id(), (int) (shard.ownBytes() / childBytes), childBytes));
+        add(split);
     }
 
-    void lead(Rule rule, Shard shard, Host from, Host to) {
-        from.leads--;
-        to.leads++;
+    void merge(Rule rule, Shard target, Shard source, String reason) {
+        count(target, new Work(null, null, source.ownBytes(), true));
+        count(source, new Work(null, null, 0, true));
+        for (Host host : voters(target)) {
+            host.held++;
+            host.leaving++;
+        }
+        voters(source).forEach(host -> host.leaving++);
+        sender(source).leads--;
+        planned.add(source.id());
+        add(new Plan.Merge(rule, target.id(), source.id(), reason));
+    }
+
+    void lead(Rule rule, Shard shard, Host from, Host to, String reason) {
+        countLead(shard, from, -1);
+        countLead(shard, to, 1);
         from.transfers = true;
         to.transfers = true;
-        add(new Plan.Lead(rule, shard.id(), from.name, to.name));
+        add(new Plan.Lead(rule, shard.id(), from.name, to.name, reason));
     }
 
     void add(Plan.Step step) {
@@ -161,11 +205,12 @@ final class Draft {
         steps.add(step);
     }
 
-    /** Notes the first obstacle of each kind on each node. */
+    /** Notes the first obstacle of each kind on each node, and for kept prefixes on each shard. */
     void obstacle(Rule rule, Cause cause, int shard, @Nullable Host host, Supplier<String> text) {
         String node = host == null ? null : host.name;
         if (obstacles.size() < OBSTACLES_MAX
                 && obstacles.stream()
+                        .filter(old -> rule != Rule.KEEP || old.shard() == shard)
                         .noneMatch(old ->
                                 old.rule() == rule && old.cause() == cause && Objects.equals(old.node(), node))) {
             obstacles.add(new Obstacle(rule, cause, shard, node, text.get()));

@@ -42,8 +42,14 @@ final class Host {
     /** Its replicas, with those that arrive and those that leave. */
     int held;
 
+    /** Its replicas that move away, or that a merge retires. */
     int leaving;
+
     int leads;
+
+    /** The requests a second of the shards that it leads. */
+    double ledRate;
+
     long incomingBytes;
     long outgoingBytes;
 
@@ -53,6 +59,7 @@ final class Host {
     boolean sends;
     boolean receives;
     boolean splits;
+    boolean merges;
 
     /** True if it gives or takes the leadership of a shard in this plan. */
     boolean transfers;
@@ -100,6 +107,21 @@ final class Host {
     /** Returns whether it could still take part in a split with one more replica. */
     boolean hasSparePlaces() {
         return held + 1 < capacity.splitLimit();
+    }
+
+    /**
+     * Returns whether it can hold a merged shard beside the retired ones. A series of merges leaves half of the places
+     * that are meant for repairs.
+     */
+    boolean hasPlaceForMerge() {
+        return held < (leaving == 0 ? capacity.replicaLimit() : (capacity.splitLimit() + capacity.replicaLimit()) / 2);
+    }
+
+    /** Returns whether its disk can take the copy of a merge. */
+    boolean mayCopy(long bytes) {
+        return bytes <= capacity.diskBytes() / ClusterPicture.SMALL_COPY_PARTS
+                ? hasRoomFor(bytes)
+                : staysBelow(FULL, bytes);
     }
 
     /** Returns why it should get no replica of a shard in which it does not vote, or null. */

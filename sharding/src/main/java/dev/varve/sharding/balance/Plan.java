@@ -1,5 +1,6 @@
 package dev.varve.sharding.balance;
 
+import dev.varve.storage.KeyRange;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +32,7 @@ public record Plan(List<Step> steps, List<Obstacle> obstacles) {
                 case Move move when move.to == null -> "remove the replica of shard " + shard() + " on " + move.from;
                 case Move move -> "move shard " + shard() + " from " + move.from + " to " + move.to;
                 case Split _ -> "split shard " + shard();
+                case Merge merge -> "merge the shards " + shard() + " and " + merge.source;
                 case Lead lead -> "let " + lead.to + " lead " + (shard() == 0 ? "the root" : "shard " + shard());
                 case Vote vote -> "make " + vote.node + (vote.votes ? " a voter" : " a learner") + " of the root";
             };
@@ -44,11 +46,34 @@ public record Plan(List<Step> steps, List<Obstacle> obstacles) {
             @Nullable String from,
             @Nullable String to) implements Step {}
 
-    /** Splits a shard, so that the child gets one of so many parts, which has about so many bytes. */
-    public record Split(Rule rule, int shard, int parts, long childBytes) implements Step {}
+    /**
+     * Splits a shard, so that the child gets one of so many parts, which has about so many bytes.
+     *
+     * @param childKeys null if the shard's leader chooses them by their sizes
+     */
+    public record Split(
+            Rule rule,
+            int shard,
+            int parts,
+            long childBytes,
+            @Nullable KeyRange childKeys,
+            String reason) implements Step {
+
+        /** Creates a split at a known key. */
+        Split(Rule rule, int shard, long childBytes, KeyRange childKeys, String reason) {
+            this(rule, shard, 2, childBytes, childKeys, reason);
+        }
+    }
+
+    /** Merges a shard with a neighbour that is no larger. */
+    public record Merge(Rule rule, int shard, int source, String reason) implements Step {}
 
     /** Transfers leadership. */
-    public record Lead(Rule rule, int shard, String from, String to) implements Step {}
+    public record Lead(Rule rule, int shard, String from, String to, String reason) implements Step {
+        public Lead(Rule rule, int shard, String from, String to) {
+            this(rule, shard, from, to, "");
+        }
+    }
 
     /** Turns a learner of the root into a voter, or a voter into a learner. */
     public record Vote(Rule rule, String node, boolean votes) implements Step {
@@ -76,6 +101,8 @@ public record Plan(List<Step> steps, List<Obstacle> obstacles) {
         REPLICA_LIMIT,
         EMPTY_SHARDS,
         NO_ROOM,
-        NO_KEY
+        NO_KEY,
+        NOT_READY,
+        LEVEL
     }
 }

@@ -12,13 +12,19 @@ public enum Rule {
     ZONES,
     /** Takes replicas, leaders and votes from the nodes that an operator drains. */
     DRAIN,
+    /** Brings each kept prefix into one shard. */
+    KEEP,
+    /** Merges small, idle neighbours. */
+    MERGE,
     /** Splits large shards. */
     SIZE,
     /** Relieves full disks. */
     SPACE,
+    /** Splits busy shards. */
+    LOAD,
     /** Gives the nodes equally many replicas. */
     SPREAD,
-    /** Lets the nodes lead equally many shards. */
+    /** Lets the nodes lead equally many shards, and relieves a node that leads too much load. */
     LEADERS;
 
     /** Returns the name for people, and for the rows of jobs. */

@@ -111,6 +111,7 @@ final class BalancerMemory {
         for (Job job : recent.values()) {
             jobs.computeIfAbsent(job.shard(), _ -> new ArrayList<>()).add(job);
             jobs.computeIfAbsent(job.child(), _ -> new ArrayList<>()).add(job);
+            jobs.computeIfAbsent(job.partner(), _ -> new ArrayList<>()).add(job);
         }
         return new ClusterPicture(
                 catalogue.balancing(),
@@ -126,7 +127,7 @@ final class BalancerMemory {
                                 member -> isCurrent(picture, Descriptor.ROOT, member)
                                         && (voters.contains(member) || !staysLearner.test(MessageIds.node(member)))),
                         rootChanges || root.report().joint()),
-                catalogue.listed().stream()
+                catalogue.rows().stream()
                         .map(row -> shard(row, catalogue, picture, jobs.getOrDefault(row.id(), List.of())))
                         .toList());
     }
@@ -181,9 +182,10 @@ final class BalancerMemory {
                 sizeBytes,
                 ofLeader == null ? -1 : ofLeader.ownBytes().getOrDefault(id, -1L),
                 job != null && !yieldsToDrain(job, catalogue)
-                        ? work(job, sizeBytes, picture)
+                        ? work(job, id, sizeBytes, picture)
                         : agrees ? null : new ClusterPicture.Work(null, null, 0),
-                past(id, voters, jobs));
+                past(id, voters, jobs),
+                row.isRetired() || (job != null && job.kind() == Job.Kind.MERGE && job.child() != id));
     }
 
     private boolean hasFailedFor(Duration time, int shard, String member) {
@@ -198,7 +200,12 @@ final class BalancerMemory {
                 && catalogue.drained().contains(job.to());
     }
 
-    private static ClusterPicture.Work work(Job job, long sizeBytes, Picture picture) {
+    private static ClusterPicture.Work work(Job job, int shard, long sizeBytes, Picture picture) {
+        if (job.kind() == Job.Kind.MERGE) {
+            boolean copies = job.shard() == shard && job.step() == Job.Step.COPY;
+            long leftBytes = copies ? picture.dataBytes(job.partner()) - picture.copiedBytes(job) : 0;
+            return new ClusterPicture.Work(null, null, Math.max(0, leftBytes), true);
+        }
         String to = job.to();
         NodeReport.Replica target = to == null ? null : picture.replica(to, job.shard());
         long missingBytes = target == null
@@ -224,7 +231,7 @@ final class BalancerMemory {
                 avoided,
                 byHand || transferredMicros.containsKey(shard),
                 keylessMicros.containsKey(shard),
-                jobs.stream().anyMatch(job -> job.kind() == Job.Kind.SPLIT && job.step() == Job.Step.CANCELLED));
+                jobs.stream().anyMatch(job -> job.child() != 0 && job.step() == Job.Step.CANCELLED));
     }
 
     private static boolean isCurrent(Picture picture, int shard, String member) {

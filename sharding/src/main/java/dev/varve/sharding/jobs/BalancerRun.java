@@ -6,9 +6,12 @@ import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.balance.Balancer;
 import dev.varve.sharding.balance.ClusterPicture;
 import dev.varve.sharding.balance.Plan;
+import dev.varve.sharding.balance.Rule;
+import dev.varve.sharding.balance.Trends;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.jobs.Request.Wish;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Ticker;
 import java.time.Duration;
@@ -23,7 +26,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the {@link Balancer} in one term of the root's leader, and begins its steps. A split or move passes the same
+ * Runs the {@link Balancer} in one term of the root's leader, and begins its steps. A job passes the same
  * {@link RequestCheck} as that of an operator. A step that fails is dropped, and a later plan has it again. Used by the
  * thread of {@link ShardJobs}; any thread may ask for the {@link #report}.
  */
@@ -37,6 +40,7 @@ final class BalancerRun {
     private final Ticker ticker;
     private final Jobs jobs;
     private final BalancerMemory memory = new BalancerMemory();
+    private final TrendWatch watch;
 
     /** The searches for the keys of splits, by shard. */
     private final Map<Integer, Search> searches = new HashMap<>();
@@ -69,6 +73,7 @@ final class BalancerRun {
         this.host = host;
         this.ticker = ticker;
         this.jobs = jobs;
+        this.watch = new TrendWatch(host.peers());
     }
 
     /** Returns the longest time between two plans. Short waits shorten it. */
@@ -104,25 +109,33 @@ final class BalancerRun {
         NodeReport.Replica root = picture.replica(host.node(), Descriptor.ROOT);
         long now = ticker.nanos();
         memory.observe(catalogue, picture, now);
+        boolean mayMerge = Survey.root(host).level() >= Catalogue.MERGE_LEVEL;
+        boolean hasNewLoad = mayMerge && watch.observe(catalogue, picture, now);
         boolean isDue = !catalogue.equals(planned)
+                || hasNewLoad
                 || now - dueNanos >= 0
                 || searches.values().stream().anyMatch(search -> search.key.isDone());
         Job ofRoot = catalogue.jobOf(Descriptor.ROOT);
         if (isDue && root != null && ofRoot == null && catalogue.isEnabled()) {
             boolean rootChanges = changesVote || host.members().admitsNode();
-            plan(memory.picture(catalogue, picture, root, rootChanges, host.members()::staysLearner), picture);
+            ClusterPicture cluster =
+                    memory.picture(catalogue, picture, root, rootChanges, host.members()::staysLearner);
+            plan(cluster, mayMerge ? watch.trends(cluster, catalogue, now) : Trends.BELOW_LEVEL, picture);
             planned = jobs.catalogue();
             dueNanos = now + interval(catalogue.balancing()).toNanos();
         }
     }
 
-    private void plan(ClusterPicture cluster, Picture picture) {
-        Plan plan = Balancer.plan(cluster);
+    private void plan(ClusterPicture cluster, Trends trends, Picture picture) {
+        Plan plan = Balancer.plan(cluster, trends);
         publish(cluster, plan);
         Map<Integer, Search> ended = new HashMap<>(searches);
         ended.values().removeIf(search -> !search.key.isDone());
         searches.keySet().removeAll(ended.keySet());
         for (Plan.Step step : plan.steps()) {
+            if (step.rule() == Rule.LEADERS && trends.allowed() && !watch.hasLooked()) {
+                continue; // It could undo a transfer that an earlier leader has made for the load.
+            }
             List<Catalogue.Change> changes = List.of();
             try {
                 changes = begin(step, picture, ended.get(step.shard()));
@@ -150,12 +163,16 @@ final class BalancerRun {
     private List<Catalogue.Change> begin(Plan.Step step, Picture picture, @Nullable Search ended) {
         switch (step) {
             case Plan.Move move -> {
-                Wish wish = new Wish.Move(move.shard(), move.from(), move.to());
-                return RequestCheck.ofBalancer(step, wish, jobs.catalogue(), picture)
-                        .changes();
+                return check(step, new Wish.Move(move.shard(), move.from(), move.to()), picture);
             }
             case Plan.Split split -> {
-                return split(split, picture, ended);
+                KeyRange keys = split.childKeys();
+                return keys == null
+                        ? split(split, picture, ended)
+                        : check(step, new Wish.SplitAt(Descriptor.start(keys)), picture);
+            }
+            case Plan.Merge merge -> {
+                return check(step, new Wish.Merge(merge.shard(), merge.source()), picture);
             }
             case Plan.Lead lead -> {
                 memory.transferred(lead.shard(), picture.nowMicros());
@@ -170,8 +187,16 @@ final class BalancerRun {
         return List.of();
     }
 
+    private List<Catalogue.Change> check(Plan.Step step, Wish wish, Picture picture) {
+        return RequestCheck.ofBalancer(step, wish, jobs.catalogue(), picture).changes();
+    }
+
     private static CompletableFuture<?> logged(Plan.Step step, CompletableFuture<?> change) {
-        logger.info("the balancer's rule '{}' will {}", step.rule().label(), step.describe());
+        logger.info(
+                "the balancer's rule '{}' will {}{}",
+                step.rule().label(),
+                step.describe(),
+                step.reason().isEmpty() ? "" : ": " + step.reason());
         return change.whenComplete((_, failure) -> {
             if (failure != null) {
                 logger.info(
@@ -205,7 +230,6 @@ final class BalancerRun {
             }
             throw reason;
         }
-        return RequestCheck.ofBalancer(split, new Wish.SplitAt(key), catalogue, picture)
-                .changes();
+        return check(split, new Wish.SplitAt(key), picture);
     }
 }

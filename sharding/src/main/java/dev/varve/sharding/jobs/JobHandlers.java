@@ -41,6 +41,7 @@ public final class JobHandlers {
             checkRights(request.sender());
             return Objects.requireNonNull(jobs).request(request);
         }));
+        RangeSizes.serve(host);
         keeper.onChange(this::catalogueChanged);
         Lookout lookout = new Lookout(host.node(), listener);
         host.listen(new ShardHost.Listener() {

@@ -21,9 +21,6 @@ final class MergeCheck {
     /** A copy may fill a disk up to this part. */
     private static final double FULL = 0.8;
 
-    /** A copy below this part of a disk (1/1000) only needs room. So a full node can get rid of its empty shards. */
-    private static final int SMALL_PARTS = 1000;
-
     private final RequestCheck check;
     private final Catalogue catalogue;
     private final Picture picture;
@@ -151,7 +148,8 @@ final class MergeCheck {
         check.requireRoom(node, report, copiedBytes, remedy);
         NodeReport.Machine machine = report.machine();
         long usedBytes = machine.diskBytes() - machine.freeBytes() + check.arrivingBytes(node, report);
-        boolean isSmall = machine.diskBytes() == 0 || copiedBytes <= machine.diskBytes() / SMALL_PARTS;
+        boolean isSmall =
+                machine.diskBytes() == 0 || copiedBytes <= machine.diskBytes() / ClusterPicture.SMALL_COPY_PARTS;
         if (!isSmall && usedBytes + copiedBytes > FULL * machine.diskBytes()) {
             throw refusal(Kind.DISK_FULL, "the copy would fill the disk of node '" + node + "' beyond 80 %", remedy);
         }

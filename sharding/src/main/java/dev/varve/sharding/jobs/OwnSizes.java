@@ -5,6 +5,7 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.engine.KeySample;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.io.Ticker;
@@ -114,7 +115,8 @@ final class OwnSizes {
             if (replica != null && descriptor != null) {
                 long liveBytes = reported.report().liveBytes();
                 long startNanos = ticker.nanos();
-                long ownBytes = Math.min(liveBytes, sample(replica.store().state(), descriptor, liveBytes));
+                long ownBytes =
+                        Math.min(liveBytes, sample(replica.store().state(), shard, descriptor.range(), liveBytes));
                 long ageNanos = Math.min(AGE_NANOS_MAX, AGE_FACTOR * (ticker.nanos() - startNanos));
                 synchronized (this) {
                     sizes.put(
@@ -136,14 +138,14 @@ final class OwnSizes {
         }
     }
 
-    /** Returns the bytes of the keys and values in a shard's range, before compression; -1 if they cannot be read. */
-    private static long sample(StateMachine state, Descriptor shard, long liveBytes) {
+    /** Returns the bytes of the keys and values in a range, before compression; -1 if they cannot be read. */
+    static long sample(StateMachine state, int shard, KeyRange range, long liveBytes) {
         Sum sum = new Sum(new KeySample.Gap(Integer.MAX_VALUE, liveBytes / BLOCKS, null));
         try {
-            SplitKey.visit(state, shard.range(), sum);
+            SplitKey.visit(state, range, sum);
             return sum.bytes;
         } catch (IOException | RuntimeException e) { // The store is damaged, or has been closed.
-            logger.debug("cannot measure the keys of shard {}", shard.id(), e);
+            logger.debug("cannot measure the keys of shard {}", shard, e);
             return -1;
         }
     }

@@ -27,7 +27,7 @@ public record Request(long id, boolean repeated, Sender sender, Wish wish) {
 
         /** Returns the level that all nodes must be able to read before one of them gets the request. */
         default int level() {
-            return this instanceof Merge ? Catalogue.MERGE_LEVEL : Catalogue.LEVEL;
+            return this instanceof Merge || this instanceof Join ? Catalogue.MERGE_LEVEL : Catalogue.LEVEL;
         }
 
         /** Enables shards, with a balancer that runs or is paused. */
@@ -59,6 +59,9 @@ public record Request(long id, boolean repeated, Sender sender, Wish wish) {
                 int shard, @Nullable String from, @Nullable String to) implements Wish {}
 
         record Keep(byte[] prefix, boolean isKept) implements Wish {}
+
+        /** Keeps a split prefix of so many bytes. The root's leader turns a {@link Keep} into this wish. */
+        record Join(byte[] prefix, long bytes) implements Wish {}
     }
 
     /** Returns whether the cluster itself or its program asks, so that no rights are checked. */
@@ -81,6 +84,7 @@ public record Request(long id, boolean repeated, Sender sender, Wish wish) {
                     case Wish.Balance balance -> balance.change().write(out.u8(6));
                     case Wish.Drain drain -> out.u8(7).text(drain.node()).u8(drain.isDrained() ? 1 : 0);
                     case Wish.Merge merge -> out.u8(8).i32(merge.one()).i32(merge.other());
+                    case Wish.Join _ -> throw new IllegalStateException("the wish stays on its node");
                     case Wish.Cancel cancel -> out.u8(19).i64(cancel.job());
                     case Wish.Move move ->
                         out.u8(4).i32(move.shard()).optionalText(move.from()).optionalText(move.to());

@@ -57,7 +57,7 @@ public final class RequestCheck {
         this.picture = picture;
     }
 
-    /** Returns the rows for the request. A new job is the last one. A split must have its key by now. */
+    /** Returns the rows for the request. A new job is the last one. Other nodes have completed the wish by now. */
     List<Catalogue.Change> changes() {
         checkBasics(request.wish(), catalogue, picture.nodes());
         return switch (request.wish()) {
@@ -70,7 +70,9 @@ public final class RequestCheck {
             case Wish.Drain(String node, boolean isDrained) -> List.of(drain(node, isDrained));
             case Wish.Cancel(long job) -> List.of(cancel(job));
             case Wish.Move move -> move(move.shard(), move.from(), move.to());
-            case Wish.Keep keep -> keep.isKept() ? keep(keep.prefix()) : unkeep(keep.prefix());
+            case Wish.Keep keep ->
+                keep.isKept() ? new KeepCheck(this, catalogue, picture).keep(keep.prefix()) : unkeep(keep.prefix());
+            case Wish.Join join -> new KeepCheck(this, catalogue, picture).join(join.prefix(), join.bytes());
             case Wish.Split _ -> throw new IllegalStateException("the key of the split has not been chosen");
         };
     }
@@ -377,36 +379,6 @@ public final class RequestCheck {
     }
 
     // ---- Kept prefixes ----
-
-    private List<Catalogue.Change> keep(byte[] prefix) {
-        if (prefix.length == 0) {
-            throw invalid("the prefix is empty", "Name the first bytes of the keys that must stay together");
-        }
-        for (Catalogue.Listed shard : catalogue.listed()) {
-            requireWhole(prefix, Descriptor.start(shard.descriptor().range()), shard.id());
-        }
-        for (Job job : catalogue.runningJobs()) {
-            byte[] key = job.key();
-            if (key != null) {
-                requireWhole(prefix, key, job.child());
-            }
-        }
-        if (!catalogue.isKept(prefix) && catalogue.keptPrefixes().size() >= KEPT_PREFIXES_MAX) {
-            throw invalid(
-                    "the cluster keeps " + KEPT_PREFIXES_MAX + " prefixes, which is the most",
-                    "Keep a shorter prefix in place of several, and drop these with 'varve shards keep --stop'");
-        }
-        return List.of(new Catalogue.Kept(prefix, true));
-    }
-
-    private static void requireWhole(byte[] prefix, byte[] boundary, int shard) {
-        if (Catalogue.cuts(boundary, prefix)) {
-            throw invalid(
-                    "the prefix \"" + shown(prefix) + "\" is split already: shard " + shard + " begins at \""
-                            + shown(boundary) + "\"",
-                    "Merge its shards with 'varve shards merge', or keep a longer prefix that lies in one shard");
-        }
-    }
 
     private List<Catalogue.Change> unkeep(byte[] prefix) {
         if (!catalogue.isKept(prefix) && !request.repeated()) {

@@ -16,6 +16,7 @@ import dev.varve.sharding.catalogue.CatalogueRows;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.jobs.SplitCancellation.Orders;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.format.Epochs;
@@ -413,10 +414,18 @@ final class ShardJobs {
             if (earlier != null) {
                 asked.answer.complete(answer(earlier));
             } else if (request.wish() instanceof Request.Wish.Split(int shard)) {
-                chooseKey(asked, check.chooseKey(shard));
+                askAgain(asked, send(check.chooseKey(shard)).thenApply(Request.Wish.SplitAt::new), "no key was chosen");
+            } else if (request.wish() instanceof Request.Wish.Keep keep
+                    && !KeepCheck.toJoin(keep, catalogue).isEmpty()) {
+                CompletableFuture<Long> size = RangeSizes.measure(
+                        host.peers(), KeepCheck.toJoin(keep, catalogue), KeyRange.prefix(keep.prefix()));
+                askAgain(
+                        asked,
+                        size.thenApply(bytes -> new Request.Wish.Join(keep.prefix(), bytes)),
+                        "the prefix was not measured");
             } else {
                 List<Catalogue.Change> changes = check.changes();
-                raiseLevel(levelFor(changes));
+                raiseLevel(Math.max(request.wish().level(), levelFor(changes)));
                 write(changes);
                 asked.answer.complete(changes.getLast() instanceof Job job ? answer(job) : new byte[0]);
             }
@@ -436,20 +445,19 @@ final class ShardJobs {
         Tasks.await(done -> root.requireLevel(level, deadlineNanos, done));
     }
 
-    /** The request then waits again, as a split at that key, and is checked again. */
-    private void chooseKey(Asked asked, Order order) {
+    /** The request then waits again, with the wish that has the answer of other nodes, and is checked again. */
+    private void askAgain(Asked asked, CompletableFuture<Request.Wish> completed, String otherwise) {
         Request request = asked.request;
         CompletableFuture<byte[]> answer = asked.answer;
-        var _ = send(order).whenComplete((key, failure) -> {
+        var _ = completed.whenComplete((wish, failure) -> {
             if (failure == null) {
-                Request.Wish wish = new Request.Wish.SplitAt(key);
                 enqueue(new Asked(new Request(request.id(), request.repeated(), request.sender(), wish), answer));
                 return;
             }
             StoreException reason = Tasks.reason(failure);
             answer.completeExceptionally(
                     reason.outcomeUnknown()
-                            ? new StoreException(Kind.NO_LEADER, "no key was chosen: " + reason.getMessage(), reason)
+                            ? new StoreException(Kind.NO_LEADER, otherwise + ": " + reason.getMessage(), reason)
                             : reason);
         });
     }

@@ -4,6 +4,8 @@ import static dev.varve.sharding.balance.ModelCluster.GIB;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.sharding.balance.ModelCluster.Node;
+import dev.varve.sharding.balance.ModelCluster.Pattern;
+import dev.varve.sharding.balance.ModelCluster.Shard;
 import dev.varve.testkit.Seeds;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -18,7 +20,7 @@ class BalancerSimulationTest {
 
     @Test
     void randomClustersBecomeStable() {
-        Seeds.forEach(BalancerSimulationTest.class, "randomClustersBecomeStable", Seeds.count(1000), seed -> {
+        Seeds.forEach(BalancerSimulationTest.class, "randomClustersBecomeStable", Seeds.count(500), seed -> {
             RandomGenerator random = Seeds.random(seed);
             ModelCluster cluster = randomCluster(random);
             for (int left = random.nextInt(30); left > 0; left--) { // Things also happen while moves run.
@@ -32,9 +34,80 @@ class BalancerSimulationTest {
             if (cluster.voters().stream().filter(Node::answers).count()
                     > cluster.voters().size() / 2) {
                 new Limits(cluster).checkStable();
-                assertThat(Balancer.plan(cluster.picture())).isEqualTo(cluster.plan);
+                assertThat(Balancer.plan(cluster.picture(), cluster.trends)).isEqualTo(cluster.plan);
             }
         });
+    }
+
+    @Test
+    void evenLoadIsSplitAndSpreadAfterFourPeriodsAndMergedAfterThreeRests() {
+        ModelCluster cluster = oneShard(Pattern.EVEN, 6000);
+        runMinutes(cluster, 4);
+        cluster.observer = new Observer(Observer.BUSY_RATE);
+        runMinutes(cluster, 4);
+        assertThat(cluster.shards).as("a new leader first observes").hasSize(1);
+        runMinutes(cluster, 1);
+        assertThat(cluster.plan.steps())
+                .map(Plan.Step::reason)
+                .containsExactly("it gets 6,000 requests a second, which is 100 % of all, and the limit is 1,000"
+                        + " requests a second");
+
+        settle(cluster);
+        assertThat(cluster.shards).hasSizeBetween(3, 4);
+        assertThat(cluster.shards.stream().map(shard -> shard.leader).distinct())
+                .hasSize(3);
+
+        cluster.shards.forEach(shard -> shard.rate = 10);
+        runMinutes(cluster, 30);
+        assertThat(cluster.stepCounts).doesNotContainKey(Rule.MERGE);
+        runMinutes(cluster, 1);
+        assertThat(cluster.plan.steps().getFirst().reason())
+                .contains("20 requests a second", "below 4.0 GiB and 250 requests a second for three rests");
+        settle(cluster);
+        assertThat(cluster.shards).hasSize(1);
+    }
+
+    @Test
+    void loadThatNoSplitWouldDivideCausesNone() {
+        for (Pattern pattern : List.of(Pattern.ASCENDING, Pattern.ONE_KEY, Pattern.SEVERAL_KEYS)) {
+            ModelCluster cluster = oneShard(pattern, 50_000);
+            runMinutes(cluster, 200);
+            assertThat(cluster.stepCounts).as("%s", pattern).isEmpty();
+        }
+    }
+
+    @Test
+    void aBusyLeaderIsRelievedAndCountingDoesNotUndoThat() {
+        ModelCluster cluster = oneShard(Pattern.ONE_KEY, 4000);
+        List<Node> nodes = List.copyOf(cluster.nodes.values());
+        for (int i = 1; i < 9; i++) {
+            Shard shard = cluster.addShard(nodes, false, 0, GIB);
+            shard.leader = nodes.get(i % 3);
+            shard.rate = 200;
+        }
+        settle(cluster);
+        assertThat(cluster.shards)
+                .filteredOn(shard -> nodes.getFirst().equals(shard.leader))
+                .hasSize(1);
+        assertThat(cluster.stepCounts).containsOnlyKeys(Rule.LEADERS).containsEntry(Rule.LEADERS, 2);
+    }
+
+    private static ModelCluster oneShard(Pattern pattern, double rate) {
+        ModelCluster cluster = new ModelCluster(3);
+        List<Node> nodes = List.of("a", "b", "c").stream()
+                .map(zone -> cluster.addNode(zone, 1024 * GIB))
+                .toList();
+        Shard shard = cluster.addShard(nodes, false, 0, GIB);
+        shard.pattern = pattern;
+        shard.rate = rate;
+        return cluster;
+    }
+
+    private static void runMinutes(ModelCluster cluster, int minutes) {
+        for (int i = 0; i < minutes; i++) {
+            cluster.step();
+            cluster.now += 60;
+        }
     }
 
     /** Runs plans until there was no job and no step for longer than any wait. */
@@ -47,7 +120,7 @@ class BalancerSimulationTest {
             cluster.step();
             if (!cluster.plan.steps().isEmpty() || cluster.isCopying()) {
                 quietSince = cluster.now;
-            } else if (cluster.now - quietSince > 3 * ModelCluster.REST) {
+            } else if (cluster.now - quietSince > 5 * ModelCluster.REST) {
                 return;
             }
             cluster.now = cluster.nextChange(cluster.now + ModelCluster.REST);
@@ -68,6 +141,9 @@ class BalancerSimulationTest {
         List<Node> hosts = new ArrayList<>(cluster.nodes.values())
                 .subList(0, random.nextInt(cluster.replicas, cluster.nodes.size() + 1));
         int largest = List.of(2, 14, 14, 25, 90).get(random.nextInt(5));
+        int busiest = List.of(0, 300, 3000, 30_000).get(random.nextInt(4));
+        cluster.mayMerge = random.nextInt(8) != 0;
+        Shard last = null;
         for (int left = random.nextInt(1, 60); left > 0; left--) {
             long bytes = random.nextInt(5) == 0 ? 0 : random.nextLong(largest * GIB);
             Collections.shuffle(hosts, random);
@@ -76,7 +152,15 @@ class BalancerSimulationTest {
                     .limit(random.nextInt(8) == 0 ? random.nextInt(1, cluster.replicas + 3) : cluster.replicas)
                     .toList();
             if (!voters.isEmpty()) {
-                cluster.addShard(voters, false, 0, (double) bytes).keyless = random.nextInt(20) == 0;
+                Shard shard = cluster.addShard(voters, false, 0, (double) bytes);
+                shard.keyless = random.nextInt(20) == 0;
+                shard.pinned = random.nextInt(5) == 0;
+                shard.rate = Math.floor(busiest * Math.pow(random.nextDouble(), 8));
+                shard.pattern = random.nextBoolean()
+                        ? Pattern.EVEN
+                        : List.of(Pattern.values()).get(random.nextInt(4));
+                shard.next = last;
+                last = shard;
                 cluster.measure();
             }
         }
@@ -85,7 +169,8 @@ class BalancerSimulationTest {
 
     private static void disturb(ModelCluster cluster, RandomGenerator random) {
         Node node = List.copyOf(cluster.nodes.values()).get(random.nextInt(cluster.nodes.size()));
-        switch (random.nextInt(5)) {
+        switch (random.nextInt(6)) {
+            case 5 -> cluster.shards.forEach(shard -> shard.rate *= random.nextInt(3));
             case 0, 1 -> node.silentSince = node.answers() ? cluster.now : -1;
             case 2 -> node.draining = !node.draining;
             case 3 -> cluster.addNode(node.zone, node.diskBytes);

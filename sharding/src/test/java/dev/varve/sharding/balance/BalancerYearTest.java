@@ -77,7 +77,17 @@ class BalancerYearTest {
     }
 
     @Test
-    void manyAscendingKeysStopTheSplitsWithEmptyShards() {
+    void mergesRemoveTheEmptyShardsOfManyAscendingKeys() {
+        run((long) (60 * GIB * SCALE));
+
+        assertThat(splitsStopDay).isNegative();
+        assertThat(cluster.shards).hasSizeLessThan(11 * NODES).allMatch(shard -> shard.bytes() <= 16 * GIB);
+        assertThat(cluster.picture().emptyShards()).hasSizeLessThan(2);
+    }
+
+    @Test
+    void belowTheLevelOfMergesEmptyShardsStopTheSplits() {
+        cluster.mayMerge = false;
         run((long) (60 * GIB * SCALE));
 
         assertThat(splitsStopDay).isPositive();

@@ -39,11 +39,24 @@ final class Limits {
                 "the shard is idle",
                 step);
         require(step.rule() != Rule.REPLACE || !hasTooManySilent(), "at most a third is silent", step);
+        require(
+                step.shard() == 0
+                        || !cluster.shard(step).isRetired()
+                        || step.rule().compareTo(Rule.DRAIN) <= 0,
+                "a retired shard is only repaired and drained",
+                step);
         switch (step) {
+            case Plan.Merge merge -> check(merge, cluster.shard(step), cluster.shard(merge.source()));
             case Plan.Move move -> check(move, cluster.shard(step));
             case Plan.Split split -> {
                 Shard shard = cluster.shard(step);
-                require(shard.bytes() > splitBytes && !shard.keyless, "only a large shard is split", step);
+                require(
+                        split.rule() == Rule.LOAD
+                                ? isHot(shard)
+                                        && shard.voters.stream().allMatch(node -> node.held < node.replicaLimit / 2)
+                                : shard.bytes() > splitBytes && !shard.keyless,
+                        "only a large shard is split, or one whose load a split divides",
+                        step);
                 for (Node node : shard.voters) {
                     require(node.answers() && node.held < node.splitLimit(), "the nodes have a place", step);
                     require(node.fullness(split.childBytes()) < 1, "the nodes have room", step);
@@ -56,7 +69,7 @@ final class Limits {
                 require(
                         lead.rule() == Rule.DRAIN
                                 ? cluster.node(lead.from()).draining
-                                : leads(cluster.node(lead.from())) >= leads(to) + 2
+                                : (!lead.reason().isEmpty() || leads(cluster.node(lead.from())) >= leads(to) + 2)
                                         && cluster.now - cluster.shard(step).transferred >= ModelCluster.REST,
                         "a transfer has a reason",
                         step);
@@ -72,6 +85,56 @@ final class Limits {
                 require(hasMajority(after), "the root keeps its majority", step);
             }
         }
+    }
+
+    private void check(Plan.Merge merge, Shard target, Shard source) {
+        require(cluster.mayMerge && groups.add(source.id) && source.copy == null, "the source is idle", merge);
+        require(
+                isSmallAndIdle(target, source) || isSmallAndIdle(source, target),
+                "only small, idle neighbours without a pin are merged",
+                merge);
+        require(target.bytes() >= source.bytes(), "the larger shard copies", merge);
+        require(target.voters.stream().allMatch(node -> node.held < node.replicaLimit), "it has a place", merge);
+        for (Shard other : cluster.shards) {
+            require(
+                    !other.merges()
+                            || other.leader == null
+                            || other.voters.stream()
+                                    .noneMatch(node -> target.voters.contains(node) || source.voters.contains(node)),
+                    "a node takes part in one merge",
+                    merge);
+        }
+    }
+
+    private boolean isSmallAndIdle(Shard lower, Shard upper) {
+        return upper.equals(lower.next)
+                && !lower.pinned
+                && lower.bytes() + upper.bytes() < splitBytes / 4
+                && lower.rate + upper.rate < 250.1;
+    }
+
+    private boolean isHot(Shard shard) {
+        double total = cluster.shards.stream().mapToDouble(each -> each.rate).sum();
+        long nodes = cluster.nodes.values().stream().filter(Node::answers).count();
+        return cluster.mayMerge
+                && shard.pattern == ModelCluster.Pattern.EVEN
+                && shard.rate > 1000
+                && shard.rate + 1 >= Math.min(total / 2, 2 * total / nodes);
+    }
+
+    private double ledRate(Node node) {
+        return cluster.shards.stream()
+                .filter(shard -> node.equals(shard.leader))
+                .mapToDouble(shard -> shard.rate)
+                .sum();
+    }
+
+    /** Returns the load above which a leader is relieved. */
+    private double overload() {
+        double total =
+                cluster.nodes.values().stream().mapToDouble(this::ledRate).sum();
+        long nodes = cluster.nodes.values().stream().filter(Node::isUsable).count();
+        return cluster.mayMerge ? Math.max(1000, 1.25 * total / nodes) : Double.MAX_VALUE;
     }
 
     private void check(Plan.Move move, Shard shard) {
@@ -106,7 +169,7 @@ final class Limits {
             case SIZE -> bytes > splitBytes && from.held >= from.splitLimit();
             case SPACE -> fullness(from, 0) > 0.7 && fullness(from, -bytes) >= fullness(to, bytes);
             case SPREAD -> replicas(from) >= replicas(to) + 2 && to.fullness(bytes) <= 0.6;
-            case COUNT, LEADERS -> false;
+            case COUNT, KEEP, MERGE, LOAD, LEADERS -> false;
         };
         require(hasReason, "a move has the reason of its rule", move);
         require(
@@ -128,6 +191,17 @@ final class Limits {
             }
             if (shard.bytes() > splitBytes && isWhole) {
                 requireObstacle(Rule.SIZE, shard);
+            }
+            if (isHot(shard) && isWhole) {
+                requireObstacle(Rule.LOAD, shard);
+            }
+            Shard next = shard.next;
+            if (cluster.mayMerge
+                    && next != null
+                    && isSmallAndIdle(shard, next)
+                    && voters.stream().allMatch(Node::isUsable)
+                    && next.voters.stream().allMatch(Node::isUsable)) {
+                requireObstacle(Rule.MERGE, shard);
             }
             for (Node from : voters) {
                 if (from.isLost() && (hasTooManySilent() || shard.leader == null)) {
@@ -173,14 +247,18 @@ final class Limits {
                             || !mayTake(to, shard, from, 0.8),
                     "a full disk is relieved, by " + to,
                     shard);
-            require(
-                    !from.equals(shard.leader)
-                            || !shard.voters.contains(to)
-                            || to.draining
-                            || to.fullness(0) > 0.8
-                            || leads(from) < leads(to) + 2,
-                    "the leaders are spread, for " + to,
-                    shard);
+            if (from.equals(shard.leader) && shard.voters.contains(to) && !to.draining && to.fullness(0) <= 0.8) {
+                require(
+                        leads(from) < leads(to) + 2 || ledRate(to) + shard.rate + 1 > overload(),
+                        "the leaders are spread, for " + to,
+                        shard);
+                require(
+                        ledRate(from) - 1 <= overload()
+                                || shard.rate - 1 < ledRate(from) / 50
+                                || 2 * shard.rate + 1 > ledRate(from) - ledRate(to),
+                        "an overloaded leader is relieved, by " + to,
+                        shard);
+            }
         }
     }
 
@@ -222,7 +300,15 @@ final class Limits {
     }
 
     private int replicas(Node node) {
-        return node.held - leaving(node).size();
+        long retired = cluster.shards.stream()
+                .filter(shard -> shard.isRetired()
+                        && (shard.voters.contains(node) || (shard.copy != null && node.equals(shard.copy.to()))))
+                .count();
+        return node.held
+                - (int) (retired
+                        + leaving(node).stream()
+                                .filter(shard -> !shard.isRetired())
+                                .count());
     }
 
     private double fullness(Node node, long moreBytes) {
@@ -232,7 +318,7 @@ final class Limits {
 
     private long leads(Node node) {
         return cluster.shards.stream()
-                .filter(shard -> node.equals(shard.leader))
+                .filter(shard -> node.equals(shard.leader) && !shard.isRetired())
                 .count();
     }
 

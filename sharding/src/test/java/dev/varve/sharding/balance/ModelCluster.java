@@ -2,6 +2,8 @@ package dev.varve.sharding.balance;
 
 import dev.varve.sharding.balance.ClusterPicture.Capacity;
 import dev.varve.sharding.catalogue.Catalogue.Balancing;
+import dev.varve.storage.KeyRange;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -11,12 +13,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A cluster of numbers, which carries out the plans of the balancer. Its time is in seconds. A move copies 32 MiB a
- * second, and a split frees its space at once. {@link Limits} checks each step.
+ * second, and so does a merge. A split frees its space at once. The real {@link Observer} gets the load, with one
+ * period for each plan. {@link Limits} checks each step.
  */
 final class ModelCluster {
 
@@ -45,7 +51,24 @@ final class ModelCluster {
 
     double expiredBytes;
 
+    /** False below the level of merges. */
+    boolean mayMerge = true;
+
+    Observer observer = new Observer(Observer.BUSY_RATE);
+    Trends trends = Trends.NONE;
+    final Map<Rule, Integer> stepCounts = new HashMap<>();
+
+    private final Map<Integer, Shard> byId = new HashMap<>();
+    private final SplittableRandom random = new SplittableRandom(1);
     private int named;
+
+    /** Where the requests of a shard go. */
+    enum Pattern {
+        EVEN,
+        ASCENDING,
+        ONE_KEY,
+        SEVERAL_KEYS
+    }
 
     final class Node {
         final String name = "n" + ++named;
@@ -105,7 +128,7 @@ final class ModelCluster {
 
     /** The keys from {@code low} to {@code high}. For ascending keys these count the bytes that were written before. */
     final class Shard {
-        final int id = shards.size() + 1;
+        final int id = byId.size() + 1;
         final List<Node> voters;
         final boolean ascends;
         final double low;
@@ -113,6 +136,26 @@ final class ModelCluster {
         double high;
         long transferred = -REST;
         boolean keyless;
+
+        /** True if the boundary at its end is pinned. */
+        boolean pinned;
+
+        /** The keys that requests name, as numbers. */
+        long firstKey;
+
+        long endKey = 1L << 50;
+        double rate;
+        Pattern pattern = Pattern.EVEN;
+
+        /** The bytes that it keeps once it is retired; negative before. */
+        long retiredBytes = -1;
+
+        /** The end of its last merge. */
+        long mergedAt = -1;
+
+        /** The shard that follows it. */
+        @Nullable
+        Shard next;
 
         @Nullable
         Node leader;
@@ -128,7 +171,18 @@ final class ModelCluster {
             this.leader = voters.getFirst();
         }
 
+        boolean isRetired() {
+            return retiredBytes >= 0;
+        }
+
+        boolean merges() {
+            return now < mergedAt;
+        }
+
         long bytes() {
+            if (isRetired()) {
+                return retiredBytes;
+            }
             return (long)
                     (ascends
                             ? Math.max(0, Math.min(high, ascendedBytes) - Math.max(low, expiredBytes))
@@ -169,6 +223,7 @@ final class ModelCluster {
     Shard addShard(List<Node> voters, boolean ascends, double low, double high) {
         Shard shard = new Shard(voters, ascends, low, high);
         shards.add(shard);
+        byId.put(shard.id, shard);
         return shard;
     }
 
@@ -181,7 +236,7 @@ final class ModelCluster {
     }
 
     boolean isCopying() {
-        return shards.stream().anyMatch(shard -> shard.copy != null);
+        return shards.stream().anyMatch(shard -> shard.copy != null || shard.isRetired());
     }
 
     /** Returns the time at which the next plan may differ, but no later than a limit. */
@@ -189,6 +244,7 @@ final class ModelCluster {
         long next = plan.steps().isEmpty() ? limit : Math.min(limit, now + PLAN_SECONDS);
         for (Shard shard : shards) {
             next = shard.copy == null ? next : Math.min(next, Math.max(now + 1, shard.copy.end));
+            next = shard.merges() ? Math.min(next, shard.mergedAt) : next;
         }
         for (Node node : nodes.values()) {
             next = node.answers() || node.isLost() ? next : Math.min(next, node.silentSince + REPLACE_AFTER);
@@ -198,6 +254,7 @@ final class ModelCluster {
 
     /** Ends the moves that are due, makes a plan, and begins its steps. A root without a leader makes none. */
     void step() {
+        shards.removeIf(shard -> shard.isRetired() && shard.copy == null && now >= shard.mergedAt + REST);
         shards.forEach(this::update);
         measure();
         List<Node> running = voters().stream().filter(Node::answers).toList();
@@ -206,14 +263,65 @@ final class ModelCluster {
             return;
         } else if (running.stream().noneMatch(node -> node.name.equals(rootLeader))) {
             rootLeader = running.getFirst().name;
+            observer = new Observer(Observer.BUSY_RATE);
         }
-        plan = Balancer.plan(picture());
+        ClusterPicture picture = picture();
+        trends = mayMerge ? observe(picture) : Trends.BELOW_LEVEL;
+        plan = Balancer.plan(picture, trends);
         Limits limits = new Limits(this);
         for (Plan.Step step : plan.steps()) {
             limits.check(step);
             begin(step);
+            stepCounts.merge(step.rule(), 1, Integer::sum);
             measure();
         }
+    }
+
+    /** All clients use one node. */
+    private Trends observe(ClusterPicture picture) {
+        Map<Integer, KeyRange> ranges = new HashMap<>();
+        List<LoadReport.Shard> loads = new ArrayList<>();
+        List<Trends.Pair> pairs = new ArrayList<>();
+        List<Integer> watched = observer.watched();
+        for (Shard shard : shards) {
+            if (shard.rate > 0) {
+                long requests = Math.round(60 * shard.rate);
+                ranges.put(shard.id, new KeyRange(key(shard.firstKey), key(shard.endKey)));
+                loads.add(new LoadReport.Shard(
+                        shard.id,
+                        requests,
+                        shard.pattern == Pattern.SEVERAL_KEYS ? requests / 3 : 0,
+                        Stream.generate(() -> requested(shard))
+                                .limit(watched.contains(shard.id) ? 128 : 0)
+                                .toList()));
+            }
+            if (shard.next != null && !shard.pinned) {
+                pairs.add(new Trends.Pair(shard.id, shard.next.id));
+            }
+        }
+        List<LoadReport> reports = new ArrayList<>(List.of(new LoadReport(60_000, loads)));
+        nodes.values().stream()
+                .filter(Node::answers)
+                .skip(1)
+                .forEach(_ -> reports.add(new LoadReport(60_000, List.of())));
+        observer.add(reports, ranges, List.of());
+        return observer.trends(picture, pairs, List.of(), ranges, TimeUnit.SECONDS.toNanos(now));
+    }
+
+    private byte[] requested(Shard shard) {
+        return key(
+                switch (shard.pattern) {
+                    case EVEN, SEVERAL_KEYS -> random.nextLong(shard.firstKey, shard.endKey);
+                    case ASCENDING -> shard.firstKey + 1000 * now + random.nextInt(1000);
+                    case ONE_KEY ->
+                        random.nextInt(20) == 0
+                                ? random.nextLong(shard.firstKey, shard.endKey)
+                                : (shard.firstKey + shard.endKey) / 2;
+                });
+    }
+
+    private static byte[] key(long number) {
+        return ByteBuffer.allocate(Long.BYTES).putLong(number).array();
     }
 
     private void update(Shard shard) {
@@ -305,7 +413,7 @@ final class ModelCluster {
                 shard.bytes(),
                 shard.bytes(),
                 copy == null
-                        ? null
+                        ? shard.merges() ? new ClusterPicture.Work(null, null, 0, true) : null
                         : new ClusterPicture.Work(
                                 copy.from == null ? null : copy.from.name, copy.to.name, shard.bytes()),
                 new ClusterPicture.Past(
@@ -316,7 +424,8 @@ final class ModelCluster {
                                         .collect(Collectors.toSet()),
                         Set.of(),
                         now - shard.transferred < REST,
-                        shard.keyless));
+                        shard.keyless),
+                shard.isRetired());
     }
 
     private void begin(Plan.Step step) {
@@ -335,21 +444,66 @@ final class ModelCluster {
                 movedBytes.merge(move.rule(), bytes, Long::sum);
                 moves++;
             }
-            case Plan.Split split -> split(shard(step), split.parts());
+            case Plan.Split split -> split(shard(step), split);
+            case Plan.Merge merge -> merge(shard(step), shard(merge.source()));
         }
     }
 
-    /** The key lies anywhere within a third of the wanted size, as the shortest key does. */
-    private void split(Shard parent, int parts) {
-        double luck = 2.0 / 3 + 2.0 / 3 * (shards.size() * 0.618_034 % 1);
-        double childBytes = luck * parent.bytes() / parts;
+    /** A key by size lies anywhere within a third of the wanted size, as the shortest key does. */
+    private void split(Shard parent, Plan.Split split) {
+        KeyRange keys = split.childKeys();
+        double width = (double) (parent.endKey - parent.firstKey);
+        double part = keys == null
+                ? (2.0 / 3 + 2.0 / 3 * (byId.size() * 0.618_034 % 1)) / split.parts()
+                : (parent.endKey - ByteBuffer.wrap(keys.start()).getLong()) / width;
+        double childBytes = part * parent.bytes();
         double key =
                 parent.ascends ? Math.min(parent.high, ascendedBytes) - childBytes : parent.high - childBytes / density;
-        addShard(parent.voters, parent.ascends, key, parent.high).leader = parent.leader;
+        Shard child = addShard(parent.voters, parent.ascends, key, parent.high);
+        child.leader = parent.leader;
+        child.next = parent.next;
+        child.pinned = parent.pinned;
+        child.pattern = parent.pattern;
+        child.endKey = parent.endKey;
+        child.firstKey = parent.endKey - (long) (part * width);
+        child.rate =
+                parent.rate * (parent.pattern == Pattern.ASCENDING || parent.pattern == Pattern.ONE_KEY ? 1 : part);
         parent.high = key;
+        parent.next = child;
+        parent.pinned = false;
+        parent.endKey = child.firstKey;
+        parent.rate -= child.rate;
+    }
+
+    /** The merged shard takes over the files of the target. */
+    private void merge(Shard target, Shard source) {
+        Shard lower = source.equals(target.next) ? target : source;
+        Shard upper = source.equals(target.next) ? source : target;
+        Shard merged = addShard(
+                target.voters,
+                target.ascends,
+                lower.low,
+                target.ascends ? upper.high : lower.high + upper.high - upper.low);
+        merged.leader = target.leader;
+        merged.next = upper.next;
+        merged.pinned = upper.pinned;
+        merged.rate = target.rate + source.rate;
+        merged.mergedAt = now + PLAN_SECONDS + source.bytes() / BYTES_PER_SECOND;
+        shards.stream().filter(shard -> lower.equals(shard.next)).forEach(shard -> shard.next = merged);
+        source.retiredBytes = source.bytes();
+        target.retiredBytes = 0;
+        for (Shard retired : List.of(target, source)) {
+            retired.next = null;
+            retired.rate = 0;
+            retired.mergedAt = merged.mergedAt;
+        }
+    }
+
+    Shard shard(int id) {
+        return Objects.requireNonNull(byId.get(id));
     }
 
     Shard shard(Plan.Step step) {
-        return shards.get(step.shard() - 1);
+        return shard(step.shard());
     }
 }

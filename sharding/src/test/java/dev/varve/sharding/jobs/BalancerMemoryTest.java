@@ -15,6 +15,7 @@ import dev.varve.sharding.balance.ClusterPicture;
 import dev.varve.sharding.balance.Plan;
 import dev.varve.sharding.balance.Plan.Cause;
 import dev.varve.sharding.balance.Rule;
+import dev.varve.sharding.balance.Trends;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.jobs.Request.Wish;
@@ -37,7 +38,7 @@ class BalancerMemoryTest {
     private long nanos;
 
     private Plan plan() {
-        return Balancer.plan(picture());
+        return Balancer.plan(picture(), Trends.NONE);
     }
 
     private ClusterPicture picture() {
@@ -279,11 +280,14 @@ class BalancerMemoryTest {
         scene.ownBytes.put(1, 10L << 20);
         assertThat(plan().steps()).isEmpty();
         scene.ownBytes.put(1, 12L << 20);
-        assertThat(plan().steps()).containsExactly(new Plan.Split(Rule.SIZE, 1, 2, 6 << 20));
+        assertThat(plan().steps())
+                .containsExactly(
+                        new Plan.Split(Rule.SIZE, 1, 2, 6 << 20, null, "it has 12.0 MiB, and the limit is 10.0 MiB"));
 
         scene.ownBytes.put(1, Scene.SIZE_BYTES);
         scene.roomBytes = 40 << 20; // Too little for half of the shard.
-        Plan.Split split = new Plan.Split(Rule.SIZE, 1, 20, 5 << 20);
+        Plan.Split split =
+                new Plan.Split(Rule.SIZE, 1, 20, 5 << 20, null, "it has 100.0 MiB, and the limit is 10.0 MiB");
         assertThat(plan().steps()).containsExactly(split);
         Order order = RequestCheck.ofBalancer(split, new Wish.Split(1), scene.catalogue, scene.picture())
                 .chooseKey(1);

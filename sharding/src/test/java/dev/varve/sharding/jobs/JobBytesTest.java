@@ -9,8 +9,10 @@ import dev.varve.commands.shards.MergePlan;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Rpc;
+import dev.varve.sharding.balance.LoadReport;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.jobs.Request.Wish;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.testkit.GoldenFile;
 import java.io.IOException;
@@ -78,6 +80,19 @@ class JobBytesTest {
         NodeReport report = requireNonNull(scene.picture().reports().get("a"));
         note("report", Survey.REPORT.number(), Survey.REPORT.answer().encoder().apply(report.encode()));
         GoldenFile.compare("merge-jobs.txt", lines.toString());
+    }
+
+    @Test
+    void theMessagesOfTheBalancerKeepTheirBytes() throws IOException {
+        note("question for the load", LoadMeter.CALL, List.of(7, 8));
+        LoadReport load = new LoadReport(60_000, List.of(new LoadReport.Shard(7, 900, 5, List.of(bytes("m")))));
+        note("load", LoadMeter.CALL.number(), LoadMeter.CALL.answer().encoder().apply(load));
+        note("question for a size", RangeSizes.CALL, KeyRange.atLeast(bytes("m")));
+        note(
+                "size",
+                RangeSizes.CALL.number(),
+                RangeSizes.CALL.answer().encoder().apply(77L));
+        GoldenFile.compare("balancer.txt", lines.toString());
     }
 
     private <Q> void note(String name, Rpc<Q, ?> rpc, Q request) {

@@ -126,11 +126,10 @@ class RequestCheckTest {
     }
 
     @Test
-    void aPrefixCannotBeKeptOnceItIsSplit() {
+    void aPrefixCannotBeKeptWhileItIsBeingSplit() {
         splitAlready("m:5");
         scene.request(splitAt("t:5"));
-        assertInvalid(keep("m:"), "is split already: shard 2");
-        assertInvalid(keep("t"), "is split already: shard 3");
+        assertRefused(keep("t"), Kind.BLOCKED, "Wait for its end");
         assertInvalid(keep(""), "empty");
         assertInvalid(new Wish.Keep(bytes("m:5"), false), "is not kept");
         scene.request(keep("m:5"));

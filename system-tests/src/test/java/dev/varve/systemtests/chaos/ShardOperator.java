@@ -34,7 +34,7 @@ final class ShardOperator implements Runnable {
     /** The first splits. All groups of keys, lists and accounts then span shards. */
     static final List<String> BOUNDARIES = List.of(Keyspace.middle(0), Accounts.balance(4), Keyspace.middle(1));
 
-    /** Shards are never merged, and each idle replica costs processor time. So a few splits are spread over the run. */
+    /** Each idle replica costs processor time. So a few splits are spread over the run. */
     private static final int SPLITS_MAX = 6;
 
     private static final int SHARDS_MAX = 10;

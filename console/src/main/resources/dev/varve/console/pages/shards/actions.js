@@ -74,7 +74,7 @@ export class Actions {
       const middle = byLoad && this.load.middle(shard);
       const input = keyInput({ value: middle ? typed(middle) : '' });
       return { title: `Split shard ${shard.id}`,
-        body: [h('p', null, 'The new shard stays on the same nodes. Requests go on. Shards are never merged again.'),
+        body: [h('p', null, 'The new shard stays on the same nodes. Requests go on. The balancer does not merge across this key.'),
           field('First key of the new shard', input, [middle && 'This key halves the recent requests. ',
             'Without a key, the cluster halves the data. Write any byte as \\xNN.'])],
         action() {

@@ -193,7 +193,7 @@ const obstacles = (actions) => (actions.status.balancer?.obstacles ?? [])
   .map(({ text, rule, cause }) => {
     const [message, ...remedy] = text.split(/(?<=\.) /);
     return cause === 'paused' ? { key: text, tone: '', message, buttons: actions.balancer() }
-      : { key: text, tone: rule === 'spread' || rule === 'leaders' ? '' : 'warn', message,
+      : { key: text, tone: ['merge', 'load', 'spread', 'leaders'].includes(rule) ? '' : 'warn', message,
         remedy: withCommands(remedy.join(' ')) };
   });
 
