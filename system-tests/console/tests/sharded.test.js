@@ -75,14 +75,14 @@ async function splitBusyShard(server, page) {
   assert.match(key, /^user:1/);
   await confirm(dialog, 'Split');
   assert.equal((await settled(server, 3)).shards[2].start.key, key);
-  await row(page, 'Shards by node', `3 from ${key}`).waitFor();
+  await row(page, 'Shards by node', `3 start pinned from ${key}`).waitFor();
 }
 
 async function checkOtherPages(page) {
   await visit(page, view('storage'));
   await page.getByText('With shards, Live includes log and old values.').waitFor();
   await go(page, 'Events');
-  await page.getByRole('link', { name: 'Splits and moves' }).click();
+  await page.locator('#page').getByRole('link', { name: 'Shards', exact: true }).click();
   await page.getByText(/The job to move .* was cancelled/).first().waitFor();
   await visit(page, view('cluster'));
   await page.getByText('root leader').waitFor();
@@ -93,7 +93,7 @@ async function checkOtherPages(page) {
 /** A user who has only `monitor` sees the shards, but no key and no button. */
 async function checkMonitor(server, open, node) {
   const page = await open('#/shards', { node, secret: await server.addUser('max', [{ monitor: true }]) });
-  await row(page, 'Shards by node', '3 from (hidden)').waitFor();
+  await row(page, 'Shards by node', '3 start pinned from (hidden)').waitFor();
   await row(page, 'Jobs', 'Split shard 2 at (hidden)').waitFor();
   assert.doesNotMatch(await page.content(), /user:1/);
   assert.equal(await page.locator('#page').getByRole('button').count(), 0);
@@ -122,7 +122,15 @@ async function replaceLostReplicas(server, page, lost, spare) {
   await page.getByRole('button', { name: `Drain: ${lost.id}`, exact: true }).waitFor();
 }
 
-test.sharded('an operator mends a stalled move, a busy shard and lost replicas', async ({ server, open }) => {
+async function mergeShards(server, page) {
+  await confirm(await openDialog(page, 'Merge: shard 3'), 'Merge');
+  await settled(server, 2);
+  await row(page, 'Jobs', /Merge shards [23] and [23] into shard 4/).getByText('done', { exact: true }).waitFor();
+  await row(page, 'Shards by node', '4 start pinned from m').waitFor();
+  await row(page, 'Retired shards', /^3 was merged into shard 4/).waitFor();
+}
+
+test.sharded('an operator mends a move, a busy shard and lost replicas, and merges', async ({ server, open }) => {
   await server.putAll(KEYS.map((key) => [key, 'value']));
   const [first] = (await settled(server, 1)).shards;
   const [home, other] = server.nodes.filter((node) => has(first, node));
@@ -141,5 +149,6 @@ test.sharded('an operator mends a stalled move, a busy shard and lost replicas',
   await checkMonitor(server, open, home);
   await checkOtherPages(page);
   await replaceLostReplicas(server, page, other, spare);
+  await mergeShards(server, page);
   assert.equal((await server.json('/v1/keys?count_only=true')).count, KEYS.length);
 });

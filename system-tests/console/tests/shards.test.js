@@ -32,6 +32,47 @@ test('Shards draws each replica on its node, with sizes, load and jobs', async (
   await assertAccessible(page);
 });
 
+test('Shards shows merges, reasons, pins and retired shards, and begins and cancels a merge', async ({ open }) => {
+  const scene = new Scene(4, ['d', 'h', 'm', 't']);
+  const { shards } = scene.status;
+  shards[3].pinned = true;
+  scene.status.retired = [{ ...structuredClone(shards[2]), id: 7, mergedInto: 3, note: 'a backup <b>holds</b> it' }];
+  scene.status.retired[0].replicas[1].state = 'missing';
+  const ended = new Date().toISOString();
+  scene.addJob({ kind: 'split', step: 'done', ended, shard: 3, child: null, at: { key: 'm' } });
+  scene.addJob({ kind: 'split', step: 'done', ended, shard: 4, child: 5, at: { key: 't' }, rule: 'size',
+    reason: 'it has 17 GiB, and the limit is 16 GiB' });
+  const merge = scene.addJob({ kind: 'merge', step: 'copy', shard: 2, partner: 1, child: 8, rule: 'merge' });
+  const page = await scene.show(await open('#/users'));
+  const row = (name) => page.getByRole('row', { name });
+
+  await row(/Merge shards 2 and 1 into shard 8.*Copying the smaller shard 1.0\sGiB of 4.0\sGiB/).waitFor();
+  await row(/Split shard 4 at t.*size.*Because it has 17 GiB, and the limit is 16 GiB/).waitFor();
+  await row(/Pin the boundary at m/).waitFor();
+  await row(/^4 start pinned from m/).waitFor();
+  await row(/^7 was merged into shard 3 It stays: a backup <b>holds<\/b> it. n3, n4 \(lost\), n1 4.0\sGiB/).waitFor();
+  assert.equal(await rows(page).filter({ hasText: 'job 3' }).count(), 2);
+  await assertAccessible(page);
+
+  const partners = (dialog) => dialog.locator('option').evaluateAll((all) => all.map(({ value }) => value));
+  const dialog = await openDialog(page, 'Merge: shard 4');
+  assert.deepEqual(await partners(dialog), ['3', '5']);
+  await dialog.getByLabel('With').selectOption('5');
+  assert.equal(await command(dialog), 'varve shards merge 4 5');
+  await submit(dialog, 'Merge');
+  assert.deepEqual(await partners(await openDialog(page, 'Merge: shard 3')), ['4']);
+  await page.keyboard.press('Escape');
+
+  merge.step = 'write';
+  await row(/Writing the merge/).waitFor();
+  await (await openDialog(page, 'Cancel: job 3')).getByText('both shards keep their keys').waitFor();
+  await submit(dialog, 'Cancel the merge');
+  assert.deepEqual(scene.changes, ['POST merge?shard=4&with=5', 'POST cancel?job=3']);
+  merge.step = 'link';
+  await row(/Starting the new shard/).waitFor();
+  assert.equal(await page.getByRole('button', { name: 'Cancel: job 3' }).count(), 0);
+});
+
 test('Shards lists 480 shards on 30 nodes in parts, and offers no change without admin', async ({ server, open }) => {
   const scene = new Scene(30, Array.from({ length: 479 }, (_, i) => `key/${1000 + i}`));
   scene.silence('n7');

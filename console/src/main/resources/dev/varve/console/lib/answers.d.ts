@@ -210,6 +210,12 @@ export interface Shard {
   sizeBytes: number;
   dataBytes?: number | null;
   replicas: Replica[];
+  pinned?: boolean;
+}
+
+export interface RetiredShard extends Shard {
+  mergedInto: number;
+  note: string | null;
 }
 
 export interface ShardNode {
@@ -231,6 +237,7 @@ export interface Job {
   step: string;
   shard: number;
   child?: number | null;
+  partner?: number | null;
   at: KeyBound | null;
   from: string | null;
   to: string | null;
@@ -240,11 +247,13 @@ export interface Job {
   totalBytes: number;
   note: string | null;
   rule: string | null;
+  reason?: string | null;
 }
 
 export interface Shards {
   replicas: number;
   shards: Shard[];
+  retired?: RetiredShard[];
   kept: KeyBound[];
   jobs: Job[];
   nodes: ShardNode[];

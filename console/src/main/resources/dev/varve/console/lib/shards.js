@@ -16,7 +16,11 @@ export const isRunning = ({ step }) => step !== 'done' && step !== 'cancelled';
 
 /** Returns whether a running job can be cancelled. @param {Job} job */
 export const isCancellable = ({ kind, step }) =>
-  kind === 'move' || (kind === 'split' && (step === 'flush' || step === 'write'));
+  kind === 'move' || ((kind === 'split' || kind === 'merge') && ['copy', 'flush', 'write'].includes(step));
+
+/** Returns the running job that changes or creates a shard. @param {Shard} shard @param {Job[]} jobs */
+export const jobOf = ({ id }, jobs) =>
+  jobs.find((job) => isRunning(job) && [job.shard, job.child, job.partner].includes(id));
 
 /**
  * The replicas that count in the majority. The target of a move counts only once it works.

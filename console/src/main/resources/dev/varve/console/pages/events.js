@@ -11,7 +11,7 @@ export const right = 'monitor';
 const PAGE_EVENTS = 100;
 
 const KINDS = [['', 'All'], ['election,start', 'Elections and starts'], ['member', 'Members'], ['user', 'Users'],
-  ['backup,restore', 'Backups and restores'], ['delete', 'Deletes'], ['shard', 'Splits and moves']];
+  ['backup,restore', 'Backups and restores'], ['delete', 'Deletes'], ['shard', 'Shards']];
 
 /** The option of `varve events` for each parameter. @type {Record<string, string>} */
 const OPTIONS = { kind: '--kind', from: '--since', to: '--until' };

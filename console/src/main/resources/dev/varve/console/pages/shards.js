@@ -8,7 +8,7 @@ import { badge, card, empty, facts } from '../lib/ui.js';
 import { Actions } from './shards/actions.js';
 import { Stalls, jobsCard } from './shards/jobs.js';
 import { ShardLoad } from './shards/load.js';
-import { mapCard, nodesCard, perSecond } from './shards/map.js';
+import { mapCard, nodesCard, perSecond, retiredCard } from './shards/map.js';
 import { troubles } from './shards/troubles.js';
 /** @import { Reports, Shards, Top } from '../lib/answers.js' */
 /** @import { Trouble } from './shards/troubles.js' */
@@ -70,7 +70,7 @@ export function show(view) {
     render(top, h('div', `note health ${style}`, h('p', { role: 'status' }, sentence)),
       found.length > 0 && troublesCard(found), summary(actions),
       absent(busy.missing.filter(({ node }) => answering.includes(node))));
-    render(map, mapCard(view, actions));
+    render(map, mapCard(view, actions), !!status.retired?.length && retiredCard(status.retired));
     render(nodes, nodesCard(actions), !may('admin') && needs('admin', 'Changing the shards'));
   }
 

@@ -5,7 +5,7 @@ import { keyWords } from '../../lib/command.js';
 import { h } from '../../lib/dom.js';
 import { plural, size } from '../../lib/format.js';
 import { may } from '../../lib/session.js';
-import { isCancellable, isLost } from '../../lib/shards.js';
+import { isCancellable, isLost, jobOf } from '../../lib/shards.js';
 import { dialog, field, note, toast } from '../../lib/ui.js';
 import { keyInput, typed, untyped } from '../keys/notation.js';
 import { purpose } from './jobs.js';
@@ -13,11 +13,21 @@ import { purpose } from './jobs.js';
 
 /** @typedef {Parameters<typeof dialog>[0]} Dialog */
 
+/** @type {Record<string, string>} */
+const AFTER_CANCELLATION = {
+  move: 'the shard keeps its present replicas, and the target deletes what it has copied.',
+  split: 'the shard keeps all its keys.',
+  merge: 'both shards keep their keys, and the copy is deleted.',
+};
+
 /** @param {string} path @param {Query} query @param {Action['varve']} varve @returns {Action} */
 const change = (path, query, varve, method = 'POST') => ({ call: { method, path: `v1/shards/${path}`, query }, varve });
 
 /** @param {string[][]} options value and label; the first is chosen */
 const select = (options) => h('select', null, options.map(([value, label]) => h('option', { value }, label)));
+
+/** @param {Shard} shard */
+const dataBytes = (shard) => shard.dataBytes ?? shard.sizeBytes;
 
 /** @param {ShardNode} node */
 const describe = ({ id, zone, replicas, roomBytes }) =>
@@ -74,7 +84,8 @@ export class Actions {
       const middle = byLoad && this.load.middle(shard);
       const input = keyInput({ value: middle ? typed(middle) : '' });
       return { title: `Split shard ${shard.id}`,
-        body: [h('p', null, 'The new shard stays on the same nodes. Requests go on. The balancer does not merge across this key.'),
+        body: [h('p', null, 'The new shard stays on the same nodes. Requests go on. The boundary is pinned, so ',
+          'the balancer does not merge the two shards again. You still can.'),
           field('First key of the new shard', input, [middle && 'This key halves the recent requests. ',
             'Without a key, the cluster halves the data. Write any byte as \\xNN.'])],
         action() {
@@ -83,6 +94,25 @@ export class Actions {
           requireInside(key, shard);
           return change('split', { key }, ['shards', 'split', ...keyWords(key)]);
         } };
+    });
+  }
+
+  /** Proposes the smaller of the neighbours that have no job. @param {Shard} shard */
+  merge(shard) {
+    const { shards, jobs } = this.status;
+    const place = shards.indexOf(shard);
+    const neighbours = [shards[place - 1], shards[place + 1]].filter((other) => other && !jobOf(other, jobs))
+      .sort((a, b) => dataBytes(a) - dataBytes(b));
+    return neighbours.length > 0 && this.#button('Merge', `shard ${shard.id}`, () => {
+      const partner = select(neighbours.map((other) => [String(other.id),
+        `Shard ${other.id} (${other === shards[place - 1] ? 'before' : 'after'} it, ${size(dataBytes(other))})`]));
+      return { title: `Merge shard ${shard.id}`,
+        body: [h('p', null, 'The larger shard copies the smaller one while requests go on. A new shard then takes the ',
+          'keys of both, on the nodes of the larger one. A pin of their boundary is removed.'),
+        h('p', 'muted', 'A merge raises the cluster to level 9, which versions before 0.5.0 cannot open.'),
+        field('With', partner)],
+        action: () => change('merge', { shard: shard.id, with: partner.value },
+          ['shards', 'merge', String(shard.id), partner.value]) };
     });
   }
 
@@ -114,8 +144,7 @@ export class Actions {
   cancel(job) {
     return isCancellable(job) && this.#button('Cancel', `job ${job.number}`, () => ({
       title: `Cancel job ${job.number}`, submit: `Cancel the ${job.kind}`, close: 'Close', danger: true,
-      body: h('p', null, purpose(job), '. After a cancellation, the shard keeps ', job.kind === 'move'
-        ? 'its present replicas, and the target deletes what it has copied.' : 'all its keys.'),
+      body: h('p', null, purpose(job), '. After a cancellation, ', AFTER_CANCELLATION[job.kind]),
       action: () => change('cancel', { job: job.number }, ['shards', 'cancel', String(job.number)]),
     }), `Job ${job.number} is being cancelled.`);
   }
@@ -148,8 +177,9 @@ export class Actions {
     return this.#button(verb, 'the balancer', () => ({
       title: `${verb} the balancer`,
       body: h('p', null, paused
-        ? 'It then splits no shard, and replaces no replica of a silent node. Running jobs go on.'
-        : 'It then splits large shards, replaces the replicas of silent nodes, and spreads the others.'),
+        ? 'It then splits and merges no shard, and replaces no replica of a silent node. Running jobs go on.'
+        : 'It then splits large and busy shards, and merges small idle ones. It replaces the replicas of silent '
+          + 'nodes, and spreads the others.'),
       action: () => change('balancer', { paused: String(paused) }, ['shards', verb.toLowerCase()]),
     }), paused ? 'The balancer is paused.' : 'The balancer runs.');
   }

@@ -1,4 +1,4 @@
-// The splits and moves that run, and the last ones that have ended.
+// The splits, merges and moves that run, and the last ones that have ended.
 import { h } from '../../lib/dom.js';
 import { keyBound } from '../../lib/events.js';
 import { dateTime, duration, relative, size } from '../../lib/format.js';
@@ -11,13 +11,15 @@ const ENDED_JOBS = 5;
 
 /** @type {Record<string, string>} */
 const STEPS = {
-  flush: 'Flushing the replicas', write: 'Writing the split', link: 'Starting the new shard',
+  copy: 'Copying the smaller shard', flush: 'Flushing the replicas', link: 'Starting the new shard',
   members: 'Choosing the replicas', trim: 'Cleaning up', fetch: 'Copying the data', swap: 'Changing the members',
 };
 
 /** @param {Job} job @returns {Child} */
-export function purpose({ kind, shard, at, from, to }) {
+export function purpose({ kind, shard, child, partner, at, from, to }) {
   if (kind === 'enable') return 'Enable shards';
+  if (kind === 'merge') return `Merge shards ${shard} and ${partner} into shard ${child}`;
+  if (kind === 'split' && !child) return ['Pin the boundary', at && [' at ', keyBound(at)]];
   if (kind === 'split') return [`Split shard ${shard}`, at && [' at ', keyBound(at)]];
   if (kind === 'refill') return `Replace the lost replica of shard ${shard} on ${to}`;
   if (!from) return `Add a replica of shard ${shard} on ${to}`;
@@ -27,8 +29,9 @@ export function purpose({ kind, shard, at, from, to }) {
 /** @param {Job} job */
 function progress(job) {
   if (!isRunning(job)) return badge(job.step === 'done' ? 'good' : 'warn', job.step);
-  const copies = job.step === 'fetch' && job.totalBytes > 0;
-  return [STEPS[job.step] ?? job.step, copies && [bar([job.doneBytes / job.totalBytes, 0]),
+  const copies = (job.step === 'fetch' || job.step === 'copy') && job.totalBytes > 0;
+  const step = job.step === 'write' ? `Writing the ${job.kind === 'merge' ? 'merge' : 'split'}` : STEPS[job.step];
+  return [step ?? job.step, copies && [bar([Math.min(1, job.doneBytes / job.totalBytes), 0]),
     h('small', null, `${size(job.doneBytes)} of ${size(job.totalBytes)}`)]];
 }
 
@@ -45,7 +48,7 @@ export function jobsCard(view, actions) {
     table('Jobs', [
       ['Job', (job) => job.number],
       ['Purpose', (job) => [purpose(job), job.rule && h('small', null, ` · balancer: ${job.rule}`),
-        job.note && h('p', 'muted', job.note)]],
+        job.reason && h('p', 'muted', `Because ${job.reason}.`), job.note && h('p', 'muted', job.note)]],
       ['Progress', progress, 'share'],
       ['Time', time, 'num wide'],
       ['', (job) => isRunning(job) && actions.cancel(job), 'num'],

@@ -1,11 +1,11 @@
-// The drawing of shards by node, and the table of the nodes.
+// The drawing of shards by node, and the tables of the retired shards and of the nodes.
 import { h } from '../../lib/dom.js';
 import { keyBound } from '../../lib/events.js';
 import { count, decimal, size } from '../../lib/format.js';
 import { bar } from '../../lib/nodes.js';
-import { isLost, isRunning } from '../../lib/shards.js';
+import { isLost, jobOf } from '../../lib/shards.js';
 import { amount, badge, card, table } from '../../lib/ui.js';
-/** @import { Replica, Shard, ShardNode } from '../../lib/answers.js' */
+/** @import { Replica, RetiredShard, Shard, ShardNode } from '../../lib/answers.js' */
 /** @import { Actions } from './actions.js' */
 
 const PAGE_SHARDS = 50;
@@ -46,6 +46,9 @@ const legend = () => h('div', 'legend', Object.entries(TILES).map(([words, [sign
 const keys = ({ start, end }) => (start || end
   ? [start && ['from ', keyBound(start), end && ' to '], end && ['below ', keyBound(end)]] : 'all keys');
 
+const pin = () =>
+  h('span', { title: 'The balancer does not merge it with the shard before it' }, badge('', 'start pinned'));
+
 /** @param {number} n */
 export const perSecond = (n) => `${n < 10 ? decimal(n) : count(n)}\xa0/s`;
 
@@ -65,15 +68,17 @@ export function mapCard(view, actions) {
   const rows = shards.toSorted((a, b) => weight(b) - weight(a)).slice(first, first + PAGE_SHARDS);
   /** @param {Shard} shard */
   function tools(shard) {
-    const job = jobs.find((each) => isRunning(each) && (each.shard === shard.id || each.child === shard.id));
-    return job ? badge('', `job ${job.number}`) : h('div', 'row end', actions.split(shard), actions.move(shard));
+    const job = jobOf(shard, jobs);
+    return job ? badge('', `job ${job.number}`)
+      : h('div', 'row end', actions.split(shard), actions.merge(shard), actions.move(shard));
   }
   /** @param {ShardNode} node @returns {[Child, (shard: Shard) => Child, string]} */
   const column = ({ id, answers }) =>
     [h('span', answers ? null : 'silent', id), (shard) => tile(shard, id), 'place'];
   return card('Shards by node', view.tabs('by', [['keys', 'By key'], ['size', 'Largest'], ['load', 'Busiest']]),
     h('div', nodes.length > LEVEL_NAMES_MAX ? 'map upright' : 'map', table('Shards by node', [
-      ['Shard', (shard) => [h('b', null, shard.id), h('small', 'brief', keys(shard))], 'name'],
+      ['Shard', (shard) => [h('b', null, shard.id), shard.pinned && [' ', pin()], h('small', 'brief', keys(shard))],
+        'name'],
       ...nodes.map(column),
       ['Data', ({ dataBytes }) => (typeof dataBytes === 'number' ? size(dataBytes) : '–'), 'num wide'],
       ['Files', (shard) => measure(size(shard.sizeBytes), shard.sizeBytes / largest, 2), bySize ? 'num' : 'num wide'],
@@ -86,6 +91,17 @@ export function mapCard(view, actions) {
     kept.length > 0 && h('details', null, h('summary', null, `Prefixes that are never split: ${count(kept.length)}`),
       h('p', 'row', kept.map((prefix) => keyBound(prefix, 'prefix')))));
 }
+
+/** @param {RetiredShard[]} retired */
+export const retiredCard = (retired) => card('Retired shards', null,
+  h('p', 'muted', 'These shards were merged, and have no keys. They count as replicas until the cluster deletes them.'),
+  h('div', 'map', table('Retired shards', [
+    ['Shard', (shard) => [h('b', null, shard.id), ` was merged into shard ${shard.mergedInto}`,
+      shard.note && h('p', 'muted', `It stays: ${shard.note}.`)], 'name'],
+    ['Nodes', (shard) => shard.replicas.map((each) => each.node + (isLost(each) ? ' (lost)' : '')).join(', '), 'wide'],
+    ['Files', (shard) => size(shard.sizeBytes), 'num'],
+  ], retired.slice(0, PAGE_SHARDS), (shard) => String(shard.id))),
+  retired.length > PAGE_SHARDS && h('small', null, `${count(retired.length - PAGE_SHARDS)} more are not listed.`));
 
 /** @param {ShardNode} node */
 function state({ answers, draining, replicas, votes }) {

@@ -3,7 +3,7 @@ import { h } from '../../lib/dom.js';
 import { duration, listed, percent } from '../../lib/format.js';
 import { withCommands } from '../../lib/nodes.js';
 import {
-  isCancellable, isLost, isRunning, leaderless, members, shardsHave, spareReplicas,
+  isCancellable, isLost, isRunning, jobOf, leaderless, members, shardsHave, spareReplicas,
 } from '../../lib/shards.js';
 import { href } from '../../lib/view.js';
 import { targets } from './actions.js';
@@ -27,7 +27,7 @@ const OLD_JOB_MS = 3_600_000;
 const BUTTONS_MAX = 4;
 
 /** @param {Shard} shard @param {Shards} status */
-const hasJob = (shard, { jobs }) => jobs.some((job) => isRunning(job) && job.shard === shard.id);
+const hasJob = (shard, { jobs }) => !!jobOf(shard, jobs);
 
 /** The balancer leaves this part of a disk free. */
 const FREE_SHARE = 0.2;
@@ -100,7 +100,7 @@ function silent(node, actions) {
       movable.length > 1 && !node.draining && actions.drain(node)] }];
 }
 
-/** The nodes of a split start its new shard one by one. @param {Shard} shard @param {Shards} status */
+/** The nodes of a split or merge start its new shard one by one. @param {Shard} shard @param {Shards} status */
 const isNew = (shard, { jobs }) => jobs.some((job) => isRunning(job) && job.child === shard.id);
 
 /** @param {Shard} shard @param {Shards} status */
@@ -145,7 +145,7 @@ function stuck(job, stalls, actions) {
     : job.note ? 'Remove that cause' : 'Check the network, and the disks of its nodes';
   const remedy = job.kind === 'move' ? `${first}, or cancel the move and choose another node.`
     : refilled ? `${first}, or move the replica to another node.`
-      : isCancellable(job) ? `${first}, or cancel the split.` : `${first}. This job cannot be cancelled.`;
+      : isCancellable(job) ? `${first}, or cancel the ${job.kind}.` : `${first}. This job cannot be cancelled.`;
   return cause ? [{ key: `job ${job.number}`, tone: 'warn', message: `Job ${job.number} ${cause}.`,
     remedy: ['The job is “', purpose(job), '”. ', job.note && !unheard && `Last report: ${job.note}. `, remedy],
     buttons: refilled && job.to ? actions.move(refilled, job.to) : actions.cancel(job) }] : [];
