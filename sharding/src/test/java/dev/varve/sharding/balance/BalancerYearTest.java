@@ -28,12 +28,11 @@ import org.junit.jupiter.api.Test;
  *
  * <pre>
  * ascending keys a day                     10 GiB                 60 GiB
- * the run ends                             after 365 days         on day 192, when empty shards stop the splits
- * data at the end                          6.0 TiB                4.8 TiB
- * shards, and empty ones among them        980, 401               1,548, 1,067
- * moved by replace, drain and spread       2.6, 2.4, 19.5 TiB     1.7, 1.5, 41.8 TiB
- * some shard lacks a replica               28 h (18 by restarts)  16 h (10 by restarts)
- * the longest such time                    41 minutes             61 minutes
+ * data at the end                          6.0 TiB                7.5 TiB
+ * shards, and empty ones among them        585, 1                 734, 1
+ * moved by replace, drain and spread       2.6, 2.5, 24.9 TiB     3.9, 3.7, 91.2 TiB
+ * some shard lacks a replica               28 h (18 by restarts)  29 h (18 by restarts)
+ * the longest such time                    39 minutes             66 minutes
  * </pre>
  */
 @Tag("proof")
