@@ -58,6 +58,7 @@ final class AuditFile extends AppenderBase<ILoggingEvent> {
 
     @Override
     protected void append(ILoggingEvent event) {
+        boolean isInterrupted = Thread.interrupted(); // As a cancelled task is. That would close the channel.
         try {
             write((event.getFormattedMessage() + "\n").getBytes(StandardCharsets.UTF_8));
             if (failing) {
@@ -72,6 +73,10 @@ final class AuditFile extends AppenderBase<ILoggingEvent> {
             }
             failing = true;
             standardError.doAppend(event);
+        } finally {
+            if (isInterrupted) {
+                Thread.currentThread().interrupt();
+            }
         }
     }
 

@@ -56,6 +56,17 @@ class AuditFileTest {
         assertThat(standardError.list).isEmpty();
     }
 
+    @Test
+    void aCancelledTaskStillWritesItsLine() {
+        Path file = directory.resolve("audit.log");
+        AuditFile log = open(file);
+        Thread.currentThread().interrupt();
+        add(log, "{\"a\":1}");
+
+        assertThat(Thread.interrupted()).isTrue();
+        assertThat(file).hasContent("{\"a\":1}\n");
+    }
+
     static boolean hasFullDevice() {
         return Files.isWritable(Path.of("/dev/full"));
     }

@@ -72,7 +72,7 @@ final class ShardComparisons {
             return CompletableFuture.completedFuture(Empty.EMPTY);
         }
         Peers peers = shards.host().peers();
-        return peers.tasks().start(tenant, () -> {
+        return peers.start(tenant, () -> {
             for (ShardMap.Shard shard : shards.map().shards()) {
                 results.put(
                         shard.id(), new Result(compare(peers, shard.id(), peers.at(deadlineNanos)), own(shard.id())));

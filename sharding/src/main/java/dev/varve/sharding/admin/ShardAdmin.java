@@ -176,7 +176,7 @@ public final class ShardAdmin {
     private <T> CompletableFuture<T> run(Sender sender, Function<Node, T> task) {
         Node parts = node;
         if (parts != null) {
-            return parts.peers.tasks().start(sender.tenant(), () -> task.apply(parts));
+            return parts.peers.start(sender.tenant(), () -> task.apply(parts));
         }
         return CompletableFuture.failedFuture(RequestCheck.invalid(
                 "a single server cannot have shards", "Run a cluster of at least three nodes, with --peers"));
