@@ -46,7 +46,7 @@ public final class Peers {
     private final Tasks tasks;
     private final CallPlaces places = new CallPlaces();
 
-    /** The nodes that have not answered their last call for a replica. They are asked last. */
+    /** The nodes that have not answered their last call. Their replicas are asked last. */
     private final Set<String> silent = ConcurrentHashMap.newKeySet();
 
     /** An answer, with the node that has given it. */
@@ -183,7 +183,7 @@ public final class Peers {
                     Kind.OVERLOADED,
                     "too many calls of this node wait for " + (shard == 0 ? "node '" + node + "'" : name(shard)));
         }
-        return new RemoteCall<>(transport, node, rpc, deadline, free).send(body);
+        return new RemoteCall<>(transport, node, rpc, deadline, free, silent).send(body);
     }
 
     private void requireKnown(String node, int message) {
@@ -274,7 +274,6 @@ public final class Peers {
         for (String node : candidates(shard, first, rpc)) {
             try {
                 round.values.put(node, call(node, shard, rpc, request, deadline.atMost(millisEach)));
-                silent.remove(node);
                 return round;
             } catch (RuntimeException e) {
                 if (!rpc.mayPass().test(e)) {
@@ -283,8 +282,6 @@ public final class Peers {
                 round.failures.put(node, e);
                 if (deadline.hasPassed()) {
                     break;
-                } else if (e instanceof StoreException known && known.outcomeUnknown()) {
-                    silent.add(node);
                 }
                 directory.doubt(shard);
             }

@@ -5,6 +5,7 @@ import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -22,6 +23,7 @@ final class RemoteCall<A> implements CallCallback {
     private final Rpc<?, A> rpc;
     private final Deadline deadline;
     private final Runnable free;
+    private final Set<String> silent;
     private final CompletableFuture<A> result = new CompletableFuture<>();
 
     /** Null while a probe is under way. */
@@ -29,13 +31,18 @@ final class RemoteCall<A> implements CallCallback {
 
     private volatile boolean isSilent;
 
-    /** @param free frees the places of the call */
-    RemoteCall(RaftTransport transport, String node, Rpc<?, A> rpc, Deadline deadline, Runnable free) {
+    /**
+     * @param free frees the places of the call
+     * @param silent gets the node if it does not answer, and loses it if it does
+     */
+    RemoteCall(
+            RaftTransport transport, String node, Rpc<?, A> rpc, Deadline deadline, Runnable free, Set<String> silent) {
         this.transport = transport;
         this.node = node;
         this.rpc = rpc;
         this.deadline = deadline;
         this.free = free;
+        this.silent = silent;
         this.nextProbe = deadline.atMost(0);
     }
 
@@ -52,6 +59,7 @@ final class RemoteCall<A> implements CallCallback {
     @Override
     public void answered(byte[] body) {
         free.run();
+        silent.remove(node);
         try {
             result.complete(rpc.answer().decoder().apply(body));
         } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
@@ -64,6 +72,9 @@ final class RemoteCall<A> implements CallCallback {
     @Override
     public void failed(boolean unsent, String why) {
         free.run();
+        if (!unsent) {
+            silent.add(node);
+        }
         fail(unsent ? Kind.NO_LEADER : Kind.OUTCOME_UNKNOWN, "does not answer: " + why);
     }
 

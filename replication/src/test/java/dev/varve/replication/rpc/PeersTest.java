@@ -276,6 +276,20 @@ class PeersTest {
     }
 
     @Test
+    void aNodeThatKeepsAnyCallUntilItsDeadlineIsAskedLastUntilItAnswers() throws Exception {
+        holds("b");
+        CompletableFuture<String> call = peers.send("b", SHARD, WRITE, "x", Tenant.SYSTEM, peers.in(100));
+        var _ = held.take();
+        pass(100);
+        assertThat(failure(() -> Tasks.join(call))).matches(StoreException::outcomeUnknown);
+        answers("b");
+        assertThat(peers.anyReplica(SHARD, READ, "x", late()).node()).isEqualTo("c");
+
+        var _ = peers.call("b", SHARD, WRITE, "x", late());
+        assertThat(peers.anyReplica(SHARD, READ, "x", late()).node()).isEqualTo("b");
+    }
+
+    @Test
     void aSlowNodeThatAnswersProbesKeepsTheCall() throws Exception {
         Semaphore probes = new Semaphore(0);
         holds("b");
