@@ -6,6 +6,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
@@ -34,12 +35,16 @@ public final class Tasks implements AutoCloseable {
     /** The tasks of one tenant that can run at once, without those of {@link #inParallel}. */
     static final int TASKS_MAX = 4096;
 
+    /** The threads of {@link #inParallel} that one tenant can have. One request may ask hundreds of shards. */
+    private static final int FORKS_MAX = 4 * TASKS_MAX;
+
     private static final Logger logger = LoggerFactory.getLogger(Tasks.class);
     private static final ScopedValue<Tenant> TENANT = ScopedValue.newInstance();
 
     private final String node;
     private final Executor disk;
     private final FairBudget places = new FairBudget(TASKS_MAX, TASKS_MAX / 4);
+    private final FairBudget forks = new FairBudget(FORKS_MAX, FORKS_MAX / 4);
     private final Set<Thread> running = ConcurrentHashMap.newKeySet();
     private volatile boolean closed;
 
@@ -69,13 +74,7 @@ public final class Tasks implements AutoCloseable {
                     Kind.OVERLOADED, "too many requests wait for other nodes; nothing was changed. Try again later"));
         }
         CompletableFuture<T> result = new CompletableFuture<>();
-        Thread thread = fork(tenant, result, () -> {
-            try {
-                return work.get();
-            } finally {
-                places.release(tenant, 1);
-            }
-        });
+        Thread thread = fork(places, tenant, result, work);
         var _ = result.whenComplete((_, _) -> {
             if (result.isCancelled()) {
                 thread.interrupt();
@@ -84,27 +83,38 @@ public final class Tasks implements AutoCloseable {
         return result;
     }
 
-    private <T> Thread fork(Tenant tenant, CompletableFuture<T> result, Supplier<T> work) {
+    /** Starts a thread for which the tenant has taken a place of a budget. */
+    private <T> Thread fork(FairBudget budget, Tenant tenant, CompletableFuture<T> result, Supplier<T> work) {
         Thread thread = Thread.ofVirtual().name("varve-task-" + node).unstarted(() -> {
-            try {
-                var _ = result.complete(ScopedValue.where(TENANT, tenant).call(work::get));
-            } catch (RuntimeException | Error e) { // The request has to be answered all the same.
-                var _ = result.completeExceptionally(e);
-            } finally {
-                running.remove(Thread.currentThread());
+            if (closed) { // An interrupt before the start need not have an effect.
+                Thread.currentThread().interrupt();
             }
+            complete(result, () -> {
+                try {
+                    return ScopedValue.where(TENANT, tenant).call(work::get);
+                } finally {
+                    budget.release(tenant, 1);
+                }
+            });
+            running.remove(Thread.currentThread());
         });
         running.add(thread);
-        if (closed) {
-            thread.interrupt();
-        }
         thread.start();
         return thread;
     }
 
+    private static <T> void complete(CompletableFuture<T> result, Supplier<T> work) {
+        try {
+            var _ = result.complete(work.get());
+        } catch (RuntimeException | Error e) { // The request has to be answered all the same.
+            var _ = result.completeExceptionally(e);
+        }
+    }
+
     /**
      * Does some work for each input, side by side, and returns the results in the order of the inputs. The first
-     * failure cancels the other work, and is thrown. No work outlives this call.
+     * failure cancels the other work, and is thrown. No work outlives this call. While the tenant has its share of the
+     * threads, this thread does the work itself.
      */
     public <I, T> List<T> inParallel(Collection<I> inputs, Function<I, T> work) {
         if (inputs.size() <= 1) {
@@ -112,21 +122,24 @@ public final class Tasks implements AutoCloseable {
         }
         List<CompletableFuture<T>> results = new ArrayList<>();
         List<Thread> threads = new ArrayList<>();
-        for (I input : inputs) {
+        CompletableFuture<Empty> decided = new CompletableFuture<>();
+        for (Iterator<I> left = inputs.iterator(); left.hasNext() && !decided.isDone(); ) {
+            I input = left.next();
             CompletableFuture<T> result = new CompletableFuture<>();
             results.add(result);
-            threads.add(fork(tenant(), result, () -> work.apply(input)));
-        }
-        CompletableFuture<?> all = CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
-                .handle((_, _) -> Empty.EMPTY);
-        CompletableFuture<Empty> decided = new CompletableFuture<>();
-        for (CompletableFuture<T> result : results) {
             var _ = result.whenComplete((_, failure) -> {
                 if (failure != null) {
                     decided.completeExceptionally(failure);
                 }
             });
+            if (forks.tryTake(tenant(), 1)) {
+                threads.add(fork(forks, tenant(), result, () -> work.apply(input)));
+            } else {
+                complete(result, () -> work.apply(input));
+            }
         }
+        CompletableFuture<?> all = CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new))
+                .handle((_, _) -> Empty.EMPTY);
         var _ = all.thenRun(() -> decided.complete(Empty.EMPTY));
         try {
             var _ = join(decided);

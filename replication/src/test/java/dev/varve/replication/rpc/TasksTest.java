@@ -11,6 +11,8 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -90,6 +92,35 @@ class TasksTest {
         tasks.close();
         assertThat(first.join()).isTrue();
         assertThat(tasks.start(TasksTest::sleepForAnHour).join()).isTrue();
+    }
+
+    @Test
+    void parallelWorkBeyondTheShareOfATenantTakesNoFurtherThread() {
+        Tenant greedy = Tenant.user("greedy");
+        CompletableFuture<Empty> isFull = new CompletableFuture<>();
+        CompletableFuture<Empty> mayEnd = new CompletableFuture<>();
+        List<Integer> inputs = IntStream.range(0, 5 * Tasks.TASKS_MAX).boxed().toList();
+        Supplier<Boolean> forks = () -> {
+            Thread own = Thread.currentThread();
+            return !tasks.inParallel(List.of(1, 2), _ -> Thread.currentThread()).contains(own);
+        };
+        var wide = tasks.start(greedy, () -> {
+            Thread own = Thread.currentThread();
+            return tasks.inParallel(inputs, input -> {
+                if (own.equals(Thread.currentThread()) || input.equals(inputs.getLast())) {
+                    isFull.complete(Empty.EMPTY);
+                }
+                var _ = Tasks.join(mayEnd);
+                return input;
+            });
+        });
+        var _ = isFull.join();
+
+        assertThat(tasks.start(greedy, forks).join()).isFalse();
+        assertThat(tasks.start(Tenant.user("modest"), forks).join()).isTrue();
+        mayEnd.complete(Empty.EMPTY);
+        assertThat(wide.join()).isEqualTo(inputs);
+        assertThat(tasks.start(greedy, forks).join()).isTrue();
     }
 
     @Test
