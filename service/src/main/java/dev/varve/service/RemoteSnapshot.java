@@ -109,7 +109,7 @@ final class RemoteSnapshot implements StoredKeys {
 
     private void sendLease(boolean ends) {
         byte[] body = encodeLease(lease, ends);
-        var _ = peers.send(origin.node(), origin.shard(), ReadCodec.LEASE, body, Tenant.SYSTEM, peers.in(RENEW_MILLIS));
+        var _ = peers.send(origin.node(), origin.shard(), ReadCodec.LEASE, body, null, peers.in(RENEW_MILLIS));
     }
 
     static byte[] encodeLease(long lease, boolean ends) {

@@ -108,7 +108,7 @@ public final class Membership {
      * answered as done.
      */
     public void change(Request request, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
-        peers.run(Tenant.SYSTEM, () -> askLeader(request, peers.at(deadlineNanos)), callback);
+        peers.run(request.sender.tenant(), () -> askLeader(request, peers.at(deadlineNanos)), callback);
     }
 
     private void askLeader(Request request, Deadline deadline) {

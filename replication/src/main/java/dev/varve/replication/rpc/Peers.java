@@ -153,9 +153,11 @@ public final class Peers {
     /**
      * Like {@link #call}, for a caller that does not wait. The result completes on any thread. The deadline does not
      * end a call to this node. Never blocks.
+     *
+     * @param tenant null for a call that takes no place, since it is answered at once and must not be refused
      */
     public <Q, A> CompletableFuture<A> send(
-            String node, int shard, Rpc<Q, A> rpc, Q request, Tenant tenant, Deadline deadline) {
+            String node, int shard, Rpc<Q, A> rpc, Q request, @Nullable Tenant tenant, Deadline deadline) {
         try {
             return sendOrThrow(node, shard, rpc, request, tenant, deadline);
         } catch (StoreException e) {
@@ -165,7 +167,7 @@ public final class Peers {
 
     @SuppressWarnings("unchecked") // A number belongs to one message.
     private <Q, A> CompletableFuture<A> sendOrThrow(
-            String node, int shard, Rpc<Q, A> rpc, Q request, Tenant tenant, Deadline deadline) {
+            String node, int shard, Rpc<Q, A> rpc, Q request, @Nullable Tenant tenant, Deadline deadline) {
         RaftTransport transport = directory.transport(shard, rpc.number());
         if (Thread.currentThread().isInterrupted()) {
             throw new StoreException(Kind.NO_LEADER, "the request was given up, or the node is stopping");
@@ -177,7 +179,7 @@ public final class Peers {
         }
         requireKnown(node, rpc.number());
         byte[] body = rpc.request().encoder().apply(request);
-        Runnable free = places.tryTake(node, shard, tenant, body.length);
+        Runnable free = tenant == null ? () -> {} : places.tryTake(node, shard, tenant, body.length);
         if (free == null) {
             throw new StoreException(
                     Kind.OVERLOADED,

@@ -2,7 +2,6 @@ package dev.varve.replication.users;
 
 import dev.varve.commands.Consistency;
 import dev.varve.commands.Sender;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.UserChange;
 import dev.varve.commands.users.UserDecision.Refusal;
 import dev.varve.commands.users.UserOutcome;
@@ -114,7 +113,7 @@ public final class ClusterUsers implements ServedUsers {
     @Override
     public void change(UserChange change, Sender sender, long deadlineNanos, Consumer<UserOutcome> callback) {
         Deadline deadline = peers.at(deadlineNanos);
-        var _ = peers.start(Tenant.SYSTEM, () -> {
+        var _ = peers.start(sender.tenant(), () -> {
                     UserOutcome outcome = askLeader(new UserCodec.Forwarded(sender, change), deadline);
                     if (outcome.refusal() == null) {
                         spread(outcome.revision(), deadline);

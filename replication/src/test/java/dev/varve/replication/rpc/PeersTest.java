@@ -354,6 +354,7 @@ class PeersTest {
 
         assertThat(Tasks.join(tasks.start(Tenant.user("modest"), () -> peers.call("c", SHARD, WRITE, "x", late()))))
                 .isEqualTo("c got x");
+        assertThat(Tasks.join(peers.send("c", SHARD, WRITE, "x", null, late()))).isEqualTo("c got x");
         assertThat(waiting).isNotDone();
         held.take().fail("ended");
         assertThat(whileTimePasses(waiting, 1)).isEqualTo("c got more");
