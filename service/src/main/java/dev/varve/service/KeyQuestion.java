@@ -51,15 +51,12 @@ sealed interface KeyQuestion extends Question {
 
         static Value read(BodyReader in, ValueReader reader) {
             return new Value(
-                    in.longBytes(),
-                    ReadCodec.flag(in),
-                    ReadCodec.flag(in) ? new RevisionToken(in.i64(), in.i64()) : null,
-                    reader);
+                    in.longBytes(), in.flag(), in.flag() ? new RevisionToken(in.i64(), in.i64()) : null, reader);
         }
 
         @Override
         public boolean write(BodyWriter out) {
-            ReadCodec.flag(ReadCodec.flag(out.u8(ReadCodec.VALUE).longBytes(homeKey), lengthOnly), known != null);
+            out.u8(ReadCodec.VALUE).longBytes(homeKey).flag(lengthOnly).flag(known != null);
             if (known != null) {
                 out.i64(known.incarnation()).i64(known.revision());
             }
@@ -101,8 +98,7 @@ sealed interface KeyQuestion extends Question {
         private static final int PIPELINE_BYTES = 128 << 10;
 
         static Operations read(BodyReader in, EncodedOperation.Decoder decoder, ResultsReader reader) {
-            return new Operations(
-                    ReadCodec.list(in, () -> ReadOperations.decode(in.longBytes(), decoder)), false, reader);
+            return new Operations(in.list(() -> ReadOperations.decode(in.longBytes(), decoder)), false, reader);
         }
 
         @Override
@@ -176,8 +172,8 @@ sealed interface KeyQuestion extends Question {
         public boolean tell(BodyReader in) {
             int hits = in.i32();
             int misses = in.i32();
-            List<Result> results = ReadCodec.list(
-                    in, () -> new Result(Result.Failure.of(in.u8()), in.i64(), in.optionalBytes(), ReadCodec.type(in)));
+            List<Result> results = in.list(
+                    () -> new Result(Result.Failure.of(in.u8()), in.i64(), in.optionalBytes(), ReadCodec.type(in)));
             if (results.stream().anyMatch(result -> result.failure() == Result.Failure.SEND_AGAIN)) {
                 return false;
             }
@@ -199,15 +195,13 @@ sealed interface KeyQuestion extends Question {
     record Items(ItemsQuery query, ItemsReader reader) implements KeyQuestion {
 
         static Items read(BodyReader in, ItemsReader reader) {
-            return new Items(
-                    new ItemsQuery(in.longBytes(), in.longBytes(), in.i64(), ReadCodec.flag(in), ReadCodec.flag(in)),
-                    reader);
+            return new Items(new ItemsQuery(in.longBytes(), in.longBytes(), in.i64(), in.flag(), in.flag()), reader);
         }
 
         @Override
         public boolean write(BodyWriter out) {
             out.u8(ReadCodec.ITEMS).longBytes(query.key()).longBytes(query.position());
-            ReadCodec.flag(ReadCodec.flag(out.i64(query.limit()), query.descending()), query.groups());
+            out.i64(query.limit()).flag(query.descending()).flag(query.groups());
             return true;
         }
 
@@ -233,7 +227,7 @@ sealed interface KeyQuestion extends Question {
 
         @Override
         public boolean tell(BodyReader in) {
-            if (!ReadCodec.flag(in)) {
+            if (!in.flag()) {
                 reader.absent();
                 return true;
             }
@@ -243,7 +237,7 @@ sealed interface KeyQuestion extends Question {
                     in.i64(),
                     new RevisionToken(in.i64(), in.i64()),
                     in.i64(),
-                    ReadCodec.list(in, () -> ReadCodec.list(in, in::longBytes)),
+                    in.list(() -> in.list(in::longBytes)),
                     in.optionalBytes());
             reader.items(page, in.i64(), in.i64());
             return true;

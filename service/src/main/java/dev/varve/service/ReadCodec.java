@@ -14,15 +14,11 @@ import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Rpc;
-import dev.varve.storage.KeyRange;
 import dev.varve.storage.Stored;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /** The messages for reads between nodes, and their common fields: {@code docs/formats/shard-reads.md}. */
 final class ReadCodec {
@@ -183,29 +179,13 @@ final class ReadCodec {
 
     // ---- Fields ----
 
-    static BodyWriter flag(BodyWriter out, boolean flag) {
-        return out.u8(flag ? 1 : 0);
-    }
-
-    static boolean flag(BodyReader in) {
-        return in.u8() != 0;
-    }
-
-    static BodyWriter range(BodyWriter out, KeyRange range) {
-        return out.optionalBytes(range.start()).optionalBytes(range.end());
-    }
-
-    static KeyRange range(BodyReader in) {
-        return new KeyRange(in.optionalBytes(), in.optionalBytes());
-    }
-
     static BodyWriter stored(BodyWriter out, Stored stored) {
-        flag(out.i64(stored.revision()).i64(stored.deadlineMicros()), stored.isHead());
+        out.i64(stored.revision()).i64(stored.deadlineMicros()).flag(stored.isHead());
         return out.i32(stored.length()).optionalBytes(stored.value());
     }
 
     static Stored stored(BodyReader in) {
-        return new Stored(in.i64(), in.i64(), flag(in), in.i32(), in.optionalBytes());
+        return new Stored(in.i64(), in.i64(), in.flag(), in.i32(), in.optionalBytes());
     }
 
     static BodyWriter mark(BodyWriter out, Mark mark) {
@@ -222,19 +202,5 @@ final class ReadCodec {
             throw new IllegalArgumentException("unknown type of a key");
         }
         return type;
-    }
-
-    static <T> BodyWriter list(BodyWriter out, List<T> elements, Consumer<T> element) {
-        out.i32(elements.size());
-        elements.forEach(element);
-        return out;
-    }
-
-    static <T extends @Nullable Object> List<T> list(BodyReader in, Supplier<T> element) {
-        List<T> elements = new ArrayList<>();
-        for (int left = in.i32(); left > 0; left--) {
-            elements.add(element.get());
-        }
-        return elements;
     }
 }

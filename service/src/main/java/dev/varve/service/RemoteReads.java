@@ -136,7 +136,7 @@ final class RemoteReads implements ShardHost.Listener {
 
     private CompletableFuture<byte[]> lease(BodyReader in) {
         long lease = in.i64();
-        boolean ends = ReadCodec.flag(in);
+        boolean ends = in.flag();
         Lent found = ends ? lent.remove(lease) : lent.renew(lease, leaseEndNanos());
         if (ends && found != null) {
             end(found);

@@ -66,8 +66,8 @@ final class RemoteSnapshot implements StoredKeys {
         }
 
         byte[] encode(long lease) {
-            BodyWriter out = ReadCodec.flag(new BodyWriter(ENTRY_BYTES).i64(lease), ofRows);
-            ReadCodec.flag(ReadCodec.range(out, range), order == Order.DESCENDING);
+            BodyWriter out = new BodyWriter(ENTRY_BYTES).i64(lease).flag(ofRows);
+            out.range(range).flag(order == Order.DESCENDING);
             return out.i32(lengthMax).i32(entriesMax).bytes();
         }
     }
@@ -113,7 +113,7 @@ final class RemoteSnapshot implements StoredKeys {
     }
 
     static byte[] encodeLease(long lease, boolean ends) {
-        return ReadCodec.flag(new BodyWriter(Long.BYTES + 1).i64(lease), ends).bytes();
+        return new BodyWriter(Long.BYTES + 1).i64(lease).flag(ends).bytes();
     }
 
     @Override
@@ -167,7 +167,7 @@ final class RemoteSnapshot implements StoredKeys {
     private CompletableFuture<Page> send(Query query, Deadline deadline) {
         return peers.send(origin.node(), origin.shard(), ReadCodec.PAGE, query.encode(lease), tenant, deadline)
                 .thenApply(body -> ReadCodec.answer(body).result())
-                .thenApply(in -> new Page(ReadCodec.list(in, () -> entry(in)), ReadCodec.flag(in)));
+                .thenApply(in -> new Page(in.list(() -> entry(in)), in.flag()));
     }
 
     /** Waits for a page. It asks again while the other node lacks memory, or the user has its share of the calls. */
@@ -194,12 +194,8 @@ final class RemoteSnapshot implements StoredKeys {
 
     /** Answers the question for a page, on the node that has the snapshot. May wait for the disk. */
     static void answer(ReplicaRequest request, StoredKeys snapshot, BodyReader in) {
-        Query query = new Query(
-                ReadCodec.flag(in),
-                ReadCodec.range(in),
-                ReadCodec.flag(in) ? Order.DESCENDING : Order.ASCENDING,
-                in.i32(),
-                in.i32());
+        Query query =
+                new Query(in.flag(), in.range(), in.flag() ? Order.DESCENDING : Order.ASCENDING, in.i32(), in.i32());
         List<Entry> entries = new ArrayList<>();
         long bytes = 0;
         boolean more = false;
@@ -224,8 +220,8 @@ final class RemoteSnapshot implements StoredKeys {
     }
 
     private static void write(Page page, BodyWriter out) {
-        ReadCodec.list(out, page.entries, entry -> ReadCodec.stored(out.longBytes(entry.key), entry.stored));
-        ReadCodec.flag(out, page.more);
+        out.list(page.entries, entry -> ReadCodec.stored(out.longBytes(entry.key), entry.stored));
+        out.flag(page.more);
     }
 
     private final class Cursor implements StoredCursor {

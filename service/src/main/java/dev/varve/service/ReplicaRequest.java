@@ -147,7 +147,7 @@ final class ReplicaRequest implements ValueReader, ResultsReader, ItemsReader {
         }
         answer(
                 bytes,
-                out -> ReadCodec.list(out.i32(hits).i32(misses), results, result -> {
+                out -> out.i32(hits).i32(misses).list(results, result -> {
                     out.u8(result.failure() == null ? 0 : result.failure().number());
                     out.i64(result.number())
                             .optionalBytes(result.value())
@@ -162,10 +162,9 @@ final class ReplicaRequest implements ValueReader, ResultsReader, ItemsReader {
                 .mapToLong(string -> 2L * Integer.BYTES + string.length)
                 .sum();
         answer(bytes, out -> {
-            ReadCodec.flag(out, true).u8(page.type().number()).i64(page.size());
+            out.flag(true).u8(page.type().number()).i64(page.size());
             out.i64(page.keyRevision().incarnation()).i64(page.keyRevision().revision());
-            ReadCodec.list(
-                    out.i64(page.expiresInMillis()), page.items(), item -> ReadCodec.list(out, item, out::longBytes));
+            out.i64(page.expiresInMillis()).list(page.items(), item -> out.list(item, out::longBytes));
             out.optionalBytes(page.next()).i64(revision).i64(lag);
         });
     }

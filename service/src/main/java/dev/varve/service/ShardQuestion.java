@@ -1,8 +1,5 @@
 package dev.varve.service;
 
-import static dev.varve.service.ReadCodec.flag;
-import static dev.varve.service.ReadCodec.list;
-
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.TwoRounds;
 import dev.varve.commands.shards.TwoRounds.Mark;
@@ -58,7 +55,8 @@ record ShardQuestion<A>(
             ShardReads reads, Tenant tenant, List<KeyRange> ranges, boolean scans, long locked, long floor) {
         return new ShardQuestion<>(
                 ShardReads.hull(ranges),
-                out -> flag(write(out, ReadCodec.SNAPSHOT, ranges), scans)
+                out -> write(out, ReadCodec.SNAPSHOT, ranges)
+                        .flag(scans)
                         .i64(locked)
                         .i64(floor),
                 (reading, done) -> ShardHandlers.snapshot(reading, ranges, scans, locked, floor, done),
@@ -91,11 +89,9 @@ record ShardQuestion<A>(
                 ShardReads.hull(ranges),
                 out -> write(out, ReadCodec.SPREAD, ranges),
                 (reading, done) -> ShardHandlers.spread(reading, ranges, done),
-                (spread, out) -> list(
-                        out,
-                        spread.stretches(),
-                        each -> out.longBytes(each.start()).i64(each.keys())),
-                (in, _) -> new KeySpread(list(in, () -> new KeySpread.Stretch(in.longBytes(), in.i64()))));
+                (spread, out) -> out.list(
+                        spread.stretches(), each -> out.longBytes(each.start()).i64(each.keys())),
+                (in, _) -> new KeySpread(in.list(() -> new KeySpread.Stretch(in.longBytes(), in.i64()))));
     }
 
     static ShardQuestion<SpaceUsage> space(KeyRange range, ShardedSpace.Query query) {
@@ -107,17 +103,21 @@ record ShardQuestion<A>(
                         .i32(query.childrenMax()),
                 (reading, done) -> ShardHandlers.space(reading, range, query, done),
                 (usage, out) -> {
-                    flag(flag(out.i64(usage.keys()).i64(usage.bytes()), usage.estimated()), usage.complete());
-                    list(out.i64(usage.omitted()), usage.children(), child -> {
-                        flag(out.longBytes(child.name().bytes()), child.folder());
-                        flag(out.i64(child.keys()).i64(child.bytes()), child.estimated());
+                    out.i64(usage.keys())
+                            .i64(usage.bytes())
+                            .flag(usage.estimated())
+                            .flag(usage.complete());
+                    out.i64(usage.omitted()).list(usage.children(), child -> {
+                        out.longBytes(child.name().bytes()).flag(child.folder());
+                        out.i64(child.keys()).i64(child.bytes()).flag(child.estimated());
                     });
                 },
-                (in, _) -> new SpaceUsage(in.i64(), in.i64(), flag(in), flag(in), in.i64(), list(in, () -> child(in))));
+                (in, _) ->
+                        new SpaceUsage(in.i64(), in.i64(), in.flag(), in.flag(), in.i64(), in.list(() -> child(in))));
     }
 
     private static SpaceUsage.Child child(BodyReader in) {
-        return new SpaceUsage.Child(ShownKey.of(in.longBytes()), flag(in), in.i64(), in.i64(), flag(in));
+        return new SpaceUsage.Child(ShownKey.of(in.longBytes()), in.flag(), in.i64(), in.i64(), in.flag());
     }
 
     /**
@@ -130,10 +130,8 @@ record ShardQuestion<A>(
         KeyRange hull = around(keys.stream().map(Wanted::key).toList());
         return new ShardQuestion<>(
                 hull,
-                out -> list(
-                                out.u8(ReadCodec.ROUND_ONE),
-                                keys,
-                                key -> out.longBytes(key.key()).i32(key.lengthMax()))
+                out -> out.u8(ReadCodec.ROUND_ONE)
+                        .list(keys, key -> out.longBytes(key.key()).i32(key.lengthMax()))
                         .i32(bytesMax),
                 (reading, done) -> ShardHandlers.roundOne(reading, hull, keys, bytesMax, isSent, done),
                 (shown, out) -> {
@@ -141,13 +139,13 @@ record ShardQuestion<A>(
                             .i64(shown.valueBytes())
                             .i32(shown.keys().size());
                     for (Stored key : shown.keys()) {
-                        var _ = key == null ? flag(out, false) : ReadCodec.stored(flag(out, true), key);
+                        var _ = key == null ? out.flag(false) : ReadCodec.stored(out.flag(true), key);
                     }
                 },
                 (in, _) -> new Shown(
                         ReadCodec.mark(in),
                         in.i64(),
-                        ReadCodec.<@Nullable Stored>list(in, () -> flag(in) ? ReadCodec.stored(in) : null)));
+                        in.<@Nullable Stored>list(() -> in.flag() ? ReadCodec.stored(in) : null)));
     }
 
     /** Round two of {@link TwoRounds}. The result says whether the keys are unchanged. */
@@ -155,43 +153,39 @@ record ShardQuestion<A>(
         KeyRange hull = around(keys);
         return new ShardQuestion<>(
                 hull,
-                out -> ReadCodec.mark(list(out.u8(ReadCodec.ROUND_TWO), keys, out::longBytes), mark),
+                out -> ReadCodec.mark(out.u8(ReadCodec.ROUND_TWO).list(keys, out::longBytes), mark),
                 (reading, done) -> ShardHandlers.roundTwo(reading, hull, keys, mark, done),
-                (isUnchanged, out) -> flag(out, isUnchanged),
-                (in, _) -> flag(in));
+                (isUnchanged, out) -> out.flag(isUnchanged),
+                (in, _) -> in.flag());
     }
 
     /** Reads the arguments that another node has sent. Returns null for an unknown kind. */
     static @Nullable ShardQuestion<?> read(int kind, BodyReader in, ShardReads reads, Tenant tenant, ReadTerms terms) {
         return switch (kind) {
-            case ReadCodec.SNAPSHOT -> snapshot(reads, tenant, ranges(in), flag(in), in.i64(), in.i64());
-            case ReadCodec.RAISE -> raise(ranges(in), in.i64());
-            case ReadCodec.COUNT -> count(ranges(in));
-            case ReadCodec.SPREAD -> spread(ranges(in));
+            case ReadCodec.SNAPSHOT -> snapshot(reads, tenant, in.list(in::range), in.flag(), in.i64(), in.i64());
+            case ReadCodec.RAISE -> raise(in.list(in::range), in.i64());
+            case ReadCodec.COUNT -> count(in.list(in::range));
+            case ReadCodec.SPREAD -> spread(in.list(in::range));
             case ReadCodec.SPACE -> {
                 long endNanos = terms.deadlineNanos() - ShardedSpace.ANSWER_NANOS;
                 yield space(
-                        ranges(in).getFirst(),
+                        in.list(in::range).getFirst(),
                         new ShardedSpace.Query(in.longBytes(), in.longBytes(), in.i32(), endNanos, () -> false));
             }
-            case ReadCodec.ROUND_ONE -> roundOne(list(in, () -> new Wanted(in.longBytes(), in.i32())), in.i32(), true);
-            case ReadCodec.ROUND_TWO -> roundTwo(list(in, in::longBytes), ReadCodec.mark(in));
+            case ReadCodec.ROUND_ONE -> roundOne(in.list(() -> new Wanted(in.longBytes(), in.i32())), in.i32(), true);
+            case ReadCodec.ROUND_TWO -> roundTwo(in.list(in::longBytes), ReadCodec.mark(in));
             default -> null;
         };
     }
 
     private static BodyWriter write(BodyWriter out, int kind, List<KeyRange> ranges) {
-        return list(out.u8(kind), ranges, range -> ReadCodec.range(out, range));
+        return out.u8(kind).list(ranges, out::range);
     }
 
     @Override
     public boolean write(BodyWriter out) {
         arguments.accept(out);
         return true;
-    }
-
-    private static List<KeyRange> ranges(BodyReader in) {
-        return list(in, () -> ReadCodec.range(in));
     }
 
     private static KeyRange around(List<byte[]> keys) {

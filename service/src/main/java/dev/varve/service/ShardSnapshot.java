@@ -46,13 +46,13 @@ record ShardSnapshot(
 
     /** Writes the result for the node that has asked for the snapshot. */
     void write(BodyWriter out, long lease, long nowNanos) {
-        ReadCodec.flag(out.i64(lease).i64(revision), metPrepared).i64(lag).i64(timeMicros(nowNanos));
+        out.i64(lease).i64(revision).flag(metPrepared).i64(lag).i64(timeMicros(nowNanos));
     }
 
     /** Reads what follows the lease in such a result. */
     static ShardSnapshot read(BodyReader in, List<KeyRange> ranges, RemoteSnapshot remote, long nowNanos) {
         return new ShardSnapshot(
-                ranges, remote, null, remote::release, in.i64(), ReadCodec.flag(in), in.i64(), in.i64(), nowNanos);
+                ranges, remote, null, remote::release, in.i64(), in.flag(), in.i64(), in.i64(), nowNanos);
     }
 
     void close() {

@@ -1,11 +1,13 @@
 package dev.varve.replication.messages;
 
+import dev.varve.storage.KeyRange;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Decodes the body of a message between nodes. Throws an {@link IllegalArgumentException} if the body is invalid. */
@@ -23,6 +25,10 @@ public final class BodyReader {
         } catch (BufferUnderflowException e) {
             throw tooShort(e);
         }
+    }
+
+    public boolean flag() {
+        return u8() != 0;
     }
 
     int u16() {
@@ -111,13 +117,17 @@ public final class BodyReader {
         return new String(shortBytes(), StandardCharsets.UTF_8);
     }
 
-    /** See {@link BodyWriter#texts}. */
-    public List<String> texts() {
-        List<String> texts = new ArrayList<>();
+    /** See {@link BodyWriter#list}. It grows with the elements that are there, so a damaged count takes no memory. */
+    public <T extends @Nullable Object> List<T> list(Supplier<T> element) {
+        List<T> elements = new ArrayList<>();
         for (int left = checked(i32()); left > 0; left--) {
-            texts.add(text());
+            elements.add(element.get());
         }
-        return texts;
+        return elements;
+    }
+
+    public List<String> texts() {
+        return list(this::text);
     }
 
     /** See {@link BodyWriter#optionalText}. */
@@ -128,6 +138,10 @@ public final class BodyReader {
     /** See {@link BodyWriter#optionalBytes}. */
     public byte @Nullable [] optionalBytes() {
         return u8() == 0 ? null : longBytes();
+    }
+
+    public KeyRange range() {
+        return new KeyRange(optionalBytes(), optionalBytes());
     }
 
     private int checked(int length) {

@@ -1,10 +1,12 @@
 package dev.varve.replication.messages;
 
+import dev.varve.storage.KeyRange;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Encodes the body of a message between nodes, little-endian. Not thread-safe. */
@@ -21,6 +23,11 @@ public final class BodyWriter {
     public BodyWriter u8(int value) {
         room(1).put((byte) value);
         return this;
+    }
+
+    /** Writes 1 for true, and 0 for false. */
+    public BodyWriter flag(boolean value) {
+        return u8(value ? 1 : 0);
     }
 
     BodyWriter u16(int value) {
@@ -60,11 +67,15 @@ public final class BodyWriter {
         return shortBytes(text.getBytes(StandardCharsets.UTF_8));
     }
 
-    /** Writes how many texts there are, and then each one. */
-    public BodyWriter texts(List<String> texts) {
-        i32(texts.size());
-        texts.forEach(this::text);
+    /** Writes how many elements there are, and then lets {@code element} write each one. */
+    public <T> BodyWriter list(List<T> elements, Consumer<T> element) {
+        i32(elements.size());
+        elements.forEach(element);
         return this;
+    }
+
+    public BodyWriter texts(List<String> texts) {
+        return list(texts, this::text);
     }
 
     /** Writes 0 for null, and otherwise 1 and the text. */
@@ -75,6 +86,10 @@ public final class BodyWriter {
     /** Like {@link #optionalText}, for {@link #longBytes}. */
     public BodyWriter optionalBytes(byte @Nullable [] bytes) {
         return bytes == null ? u8(0) : u8(1).longBytes(bytes);
+    }
+
+    public BodyWriter range(KeyRange range) {
+        return optionalBytes(range.start()).optionalBytes(range.end());
     }
 
     /** Returns the body. The caller owns the array and must not use this writer afterwards. */

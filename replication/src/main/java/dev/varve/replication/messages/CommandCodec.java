@@ -86,7 +86,7 @@ public final class CommandCodec {
                 case Mutation.Put put -> out.u8(PUT).shortBytes(put.key()).longBytes(put.value());
                 case Mutation.PutUntil _ -> throw new IllegalArgumentException("the leader sets the deadline itself");
                 case Mutation.Delete delete -> out.u8(DELETE).shortBytes(delete.key());
-                case Mutation.DeleteRange delete -> range(out.u8(DELETE_RANGE), delete.range());
+                case Mutation.DeleteRange delete -> out.u8(DELETE_RANGE).range(delete.range());
             }
         }
         if (transaction) {
@@ -154,7 +154,7 @@ public final class CommandCodec {
             switch (kind) {
                 case PUT -> write.put(in.shortBytes(), in.longBytes());
                 case DELETE -> write.delete(in.shortBytes());
-                case DELETE_RANGE -> write.deleteRange(range(in));
+                case DELETE_RANGE -> write.deleteRange(in.range());
                 case INCREMENT -> write.increment(in.shortBytes(), in.i64());
                 case EXPIRING_PUT -> write.add(new Operation.Set(in.shortBytes(), in.longBytes(), Expiry.in(in.i64())));
                 case TRANSACTION -> transaction = OperationCodec.readOperations(in, decoder);
@@ -200,26 +200,6 @@ public final class CommandCodec {
             throw new IllegalArgumentException("unknown origin of a request name: " + number);
         }
         return new RequestId(origin, in.shortBytes(), in.shortBytes());
-    }
-
-    static void range(BodyWriter out, KeyRange range) {
-        optional(out, range.start());
-        optional(out, range.end());
-    }
-
-    static KeyRange range(BodyReader in) {
-        return new KeyRange(optional(in), optional(in));
-    }
-
-    static void optional(BodyWriter out, byte @Nullable [] bytes) {
-        out.u8(bytes == null ? 0 : 1);
-        if (bytes != null) {
-            out.longBytes(bytes);
-        }
-    }
-
-    static byte @Nullable [] optional(BodyReader in) {
-        return in.u8() == 0 ? null : in.longBytes();
     }
 
     static long revision(BodyReader in) {

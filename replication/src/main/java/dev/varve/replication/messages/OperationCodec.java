@@ -11,7 +11,6 @@ import java.math.BigInteger;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /** Encodes the operations of a transaction and their results: {@code docs/formats/raft-messages.md}. */
 final class OperationCodec {
@@ -41,7 +40,7 @@ final class OperationCodec {
                 case Operation.Set set -> {
                     out.u8(SET).shortBytes(set.key()).longBytes(set.value());
                     expiry(out, set.expiry());
-                    optional(out.text(WireNames.SETS.name(set.only())), set.expected());
+                    out.text(WireNames.SETS.name(set.only())).optionalBytes(set.expected());
                     out.u8(set.returnsOld() ? 1 : 0);
                 }
                 case Operation.SetAllIfAbsent set -> {
@@ -60,11 +59,12 @@ final class OperationCodec {
                             .shortBytes(add.key())
                             .i32(add.by().scale())
                             .longBytes(add.by().unscaledValue().toByteArray());
-                case Operation.Delete delete -> optional(out.u8(DELETE).shortBytes(delete.key()), delete.expected());
+                case Operation.Delete delete ->
+                    out.u8(DELETE).shortBytes(delete.key()).optionalBytes(delete.expected());
                 case Operation.DeleteAll _ -> out.u8(DELETE_ALL);
                 case Operation.Expire expire -> {
                     expiry(out.u8(EXPIRE).shortBytes(expire.key()), expire.expiry());
-                    optional(out.text(WireNames.DEADLINES.name(expire.only())), expire.expected());
+                    out.text(WireNames.DEADLINES.name(expire.only())).optionalBytes(expire.expected());
                 }
                 case Operation.Copy copy ->
                     out.u8(COPY)
@@ -91,18 +91,21 @@ final class OperationCodec {
                                     in.longBytes(),
                                     expiry(in),
                                     WireNames.SETS.constant(in.text()),
-                                    optional(in),
+                                    in.optionalBytes(),
                                     in.u8() != 0);
                         case SET_ALL_IF_ABSENT -> setAllIfAbsent(in);
                         case APPEND -> new Operation.Append(in.shortBytes(), in.longBytes());
                         case WRITE_AT -> new Operation.WriteAt(in.shortBytes(), in.i64(), in.longBytes());
                         case ADD -> new Operation.Add(in.shortBytes(), in.i64());
                         case ADD_DECIMAL -> addDecimal(in);
-                        case DELETE -> new Operation.Delete(in.shortBytes(), optional(in), true);
+                        case DELETE -> new Operation.Delete(in.shortBytes(), in.optionalBytes(), true);
                         case DELETE_ALL -> new Operation.DeleteAll();
                         case EXPIRE ->
                             new Operation.Expire(
-                                    in.shortBytes(), expiry(in), WireNames.DEADLINES.constant(in.text()), optional(in));
+                                    in.shortBytes(),
+                                    expiry(in),
+                                    WireNames.DEADLINES.constant(in.text()),
+                                    in.optionalBytes());
                         case COPY -> new Operation.Copy(in.shortBytes(), in.shortBytes(), in.u8() != 0, in.u8() != 0);
                         case ENCODED -> decoder.decode(in.longBytes());
                         default -> throw new IllegalArgumentException("unknown kind of operation: " + kind);
@@ -166,17 +169,6 @@ final class OperationCodec {
         return new Expiry(WireNames.EXPIRIES.constant(in.text()), in.i64());
     }
 
-    private static void optional(BodyWriter out, byte @Nullable [] bytes) {
-        out.u8(bytes == null ? 0 : 1);
-        if (bytes != null) {
-            out.longBytes(bytes);
-        }
-    }
-
-    private static byte @Nullable [] optional(BodyReader in) {
-        return in.u8() == 0 ? null : in.longBytes();
-    }
-
     // ---- Results ----
 
     /** Returns how many bytes {@link #writeResults} writes. */
@@ -193,7 +185,7 @@ final class OperationCodec {
         out.i32(results.size());
         for (Result result : results) {
             Result.Failure failure = result.failure();
-            optional(out.u8(failure == null ? 0 : failure.number()).i64(result.number()), result.value());
+            out.u8(failure == null ? 0 : failure.number()).i64(result.number()).optionalBytes(result.value());
         }
     }
 
@@ -204,7 +196,7 @@ final class OperationCodec {
             if (failure != 0 && Result.Failure.of(failure) == null) {
                 throw new IllegalArgumentException("unknown failure of an operation: " + failure);
             }
-            results.add(new Result(Result.Failure.of(failure), in.i64(), optional(in)));
+            results.add(new Result(Result.Failure.of(failure), in.i64(), in.optionalBytes()));
         }
         return results;
     }

@@ -13,8 +13,6 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
-import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Encodes and decodes the message {@link MessageIds#SHARD_CALL}: {@code docs/formats/raft-messages.md}. */
@@ -65,43 +63,46 @@ public final class ShardCodec {
         switch (request) {
             case ShardRequest.Lock lock -> {
                 tenant(attempt(out.u8(LOCK), lock.attempt()), lock.tenant());
-                list(out, lock.keys(), out::longBytes);
-                list(out, lock.ranges(), range -> CommandCodec.range(out, range));
-                flag(out, lock.waits());
+                out.list(lock.keys(), out::longBytes);
+                out.list(lock.ranges(), out::range);
+                out.flag(lock.waits());
             }
             case ShardRequest.Extend extend ->
-                list(lock(attempt(out.u8(EXTEND), extend.attempt()), extend.lock()), extend.keys(), out::longBytes);
+                lock(attempt(out.u8(EXTEND), extend.attempt()), extend.lock()).list(extend.keys(), out::longBytes);
             case ShardRequest.Get get ->
-                flag(lock(attempt(out.u8(GET), get.attempt()), get.lock()), get.isRow())
+                lock(attempt(out.u8(GET), get.attempt()), get.lock())
+                        .flag(get.isRow())
                         .longBytes(get.key())
                         .i32(get.lengthMax());
             case ShardRequest.Walk walk -> {
                 lock(attempt(out.u8(WALK), walk.attempt()), walk.lock());
-                flag(out.longBytes(walk.from()).longBytes(walk.to()), walk.descending())
+                out.longBytes(walk.from())
+                        .longBytes(walk.to())
+                        .flag(walk.descending())
                         .i32(walk.itemsMax());
             }
             case ShardRequest.Scan scan -> {
-                CommandCodec.range(tenant(out.u8(SCAN), scan.tenant()), scan.range());
-                flag(out, scan.descending()).i32(scan.itemsMax());
+                tenant(out.u8(SCAN), scan.tenant()).range(scan.range());
+                out.flag(scan.descending()).i32(scan.itemsMax());
             }
             case ShardRequest.Renew renew ->
                 attempt(out.u8(RENEW), renew.attempt()).i32(renew.idleMillis());
             case ShardRequest.Confirm confirm -> lock(attempt(out.u8(CONFIRM), confirm.attempt()), confirm.lock());
             case ShardRequest.Unlock unlock -> {
                 LockId lock = unlock.lock();
-                flag(attempt(out.u8(UNLOCK), unlock.attempt()), lock != null);
+                attempt(out.u8(UNLOCK), unlock.attempt()).flag(lock != null);
                 if (lock != null) {
                     lock(out, lock);
                 }
             }
             case ShardRequest.Prepare prepare -> {
                 lock(attempt(out.u8(PREPARE), prepare.attempt()), prepare.lock());
-                flag(out, prepare.slice().shrinks()).longBytes(prepare.slice().frames());
+                out.flag(prepare.slice().shrinks()).longBytes(prepare.slice().frames());
                 if (prepare.level() != 0) {
                     out.i32(prepare.level());
                 }
                 if (prepare.retired() != null) {
-                    flag(out, true).longBytes(prepare.retired().encode());
+                    out.flag(true).longBytes(prepare.retired().encode());
                 }
             }
             case ShardRequest.Piece piece ->
@@ -131,25 +132,20 @@ public final class ShardCodec {
         int kind = in.u8();
         return switch (kind) {
             case LOCK ->
-                new ShardRequest.Lock(
-                        attempt(in),
-                        tenant(in),
-                        list(in, in::longBytes),
-                        list(in, () -> CommandCodec.range(in)),
-                        flag(in));
-            case EXTEND -> new ShardRequest.Extend(attempt(in), lock(in), list(in, in::longBytes));
-            case GET -> new ShardRequest.Get(attempt(in), lock(in), flag(in), in.longBytes(), in.i32());
+                new ShardRequest.Lock(attempt(in), tenant(in), in.list(in::longBytes), in.list(in::range), in.flag());
+            case EXTEND -> new ShardRequest.Extend(attempt(in), lock(in), in.list(in::longBytes));
+            case GET -> new ShardRequest.Get(attempt(in), lock(in), in.flag(), in.longBytes(), in.i32());
             case WALK ->
-                new ShardRequest.Walk(attempt(in), lock(in), in.longBytes(), in.longBytes(), flag(in), count(in));
-            case SCAN -> new ShardRequest.Scan(tenant(in), CommandCodec.range(in), flag(in), count(in));
+                new ShardRequest.Walk(attempt(in), lock(in), in.longBytes(), in.longBytes(), in.flag(), count(in));
+            case SCAN -> new ShardRequest.Scan(tenant(in), in.range(), in.flag(), count(in));
             case RENEW -> new ShardRequest.Renew(attempt(in), in.i32());
             case CONFIRM -> new ShardRequest.Confirm(attempt(in), lock(in));
-            case UNLOCK -> new ShardRequest.Unlock(attempt(in), flag(in) ? lock(in) : null);
+            case UNLOCK -> new ShardRequest.Unlock(attempt(in), in.flag() ? lock(in) : null);
             case PREPARE ->
                 new ShardRequest.Prepare(
                         attempt(in),
                         lock(in),
-                        slice(flag(in), in),
+                        slice(in.flag(), in),
                         in.i32Or(0),
                         in.u8Or(0) == 0 ? null : CommandCodec.descriptor(in));
             case PIECE -> new ShardRequest.Piece(attempt(in), lock(in), in.i64(), slice(false, in));
@@ -207,8 +203,8 @@ public final class ShardCodec {
             }
             case ShardReply.Waiting waiting -> out.u8(WAITING).i32(waiting.idleMillis());
             case ShardReply.Entries entries -> {
-                list(out.u8(ENTRIES), entries.items(), item -> stored(out.longBytes(item.key()), item.stored()));
-                flag(out, entries.more());
+                out.u8(ENTRIES).list(entries.items(), item -> stored(out.longBytes(item.key()), item.stored()));
+                out.flag(entries.more());
             }
             case ShardReply.Done done -> out.u8(DONE).i64(done.revision());
             case ShardReply.Busy _ -> out.u8(BUSY);
@@ -243,7 +239,7 @@ public final class ShardCodec {
                         lockedKeys(in, request),
                         BitSet.valueOf(in.longBytes()));
             case WAITING -> new ShardReply.Waiting(in.i32());
-            case ENTRIES -> new ShardReply.Entries(list(in, () -> item(in)), flag(in));
+            case ENTRIES -> new ShardReply.Entries(in.list(() -> item(in)), in.flag());
             case DONE -> new ShardReply.Done(CommandCodec.revision(in));
             case BUSY -> new ShardReply.Busy();
             case LOST -> new ShardReply.Lost();
@@ -284,8 +280,8 @@ public final class ShardCodec {
             out.u8(stored == null ? ABSENT : COLD);
             return;
         }
-        flag(out.u8(PRESENT).i64(stored.revision()).i64(stored.deadlineMicros()), stored.isHead());
-        CommandCodec.optional(out.i32(stored.length()), stored.value());
+        out.u8(PRESENT).i64(stored.revision()).i64(stored.deadlineMicros()).flag(stored.isHead());
+        out.i32(stored.length()).optionalBytes(stored.value());
     }
 
     private static @Nullable Stored stored(BodyReader in) {
@@ -293,8 +289,7 @@ public final class ShardCodec {
         return switch (kind) {
             case ABSENT -> null;
             case COLD -> Stored.COLD;
-            case PRESENT ->
-                new Stored(CommandCodec.revision(in), in.i64(), flag(in), count(in), CommandCodec.optional(in));
+            case PRESENT -> new Stored(CommandCodec.revision(in), in.i64(), in.flag(), count(in), in.optionalBytes());
             default -> throw new IllegalArgumentException("unknown state of a key: " + kind);
         };
     }
@@ -325,33 +320,11 @@ public final class ShardCodec {
         return new Tenant(in.text(), in.i64());
     }
 
-    private static BodyWriter flag(BodyWriter out, boolean value) {
-        return out.u8(value ? 1 : 0);
-    }
-
-    private static boolean flag(BodyReader in) {
-        return in.u8() != 0;
-    }
-
     private static int count(BodyReader in) {
         int count = in.i32();
         if (count < 0) {
             throw new IllegalArgumentException("a count in a message is " + count);
         }
         return count;
-    }
-
-    private static <T> void list(BodyWriter out, List<T> elements, Consumer<T> writer) {
-        out.i32(elements.size());
-        elements.forEach(writer);
-    }
-
-    /** The list grows with the elements that are there, so a damaged count takes no memory. */
-    private static <T> List<T> list(BodyReader in, Supplier<T> reader) {
-        List<T> elements = new ArrayList<>();
-        for (int left = count(in); left > 0; left--) {
-            elements.add(reader.get());
-        }
-        return elements;
     }
 }
