@@ -154,21 +154,15 @@ final class ReplicaReads {
         Peers peers = reads.shards.host().peers();
         Deadline deadline = peers.at(terms.deadlineNanos());
         boolean endsEarly = lacksLeader(shard) && deadline.leftMillis() > Retries.MARGIN_MILLIS;
-        Peers.Answers<byte[]> round = peers.inTurn(
+        Peers.Answered<byte[]> given = peers.anyReplicaOnce(
                 shard,
                 ReadCodec.READ,
                 () -> encode(caller, terms, question, grantedBytes),
-                endsEarly ? deadline.minus(Retries.MARGIN_MILLIS) : deadline,
-                Long.MAX_VALUE);
-        if (round.values().isEmpty()) {
-            throw round.failures().isEmpty()
-                    ? outage(shard)
-                    : round.failures().lastEntry().getValue();
-        }
-        ReadCodec.Answer answer = ReadCodec.answer(round.values().firstEntry().getValue());
+                endsEarly ? deadline.minus(Retries.MARGIN_MILLIS) : deadline);
+        ReadCodec.Answer answer = ReadCodec.answer(given.value());
         reads.shards.router().answered(answer.revision());
         peers.awaitUsers(answer.usersRevision(), deadline);
-        return new Peers.Answered<>(round.values().firstEntry().getKey(), answer.result());
+        return new Peers.Answered<>(given.node(), answer.result());
     }
 
     private byte[] encode(Caller caller, ReadTerms terms, Question question, int grantedBytes) {

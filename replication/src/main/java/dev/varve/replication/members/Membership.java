@@ -28,6 +28,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -114,12 +115,8 @@ public final class Membership {
     private void askLeader(Request request, Deadline deadline) {
         boolean transfers = request.change == MemberChange.TRANSFER;
         Backoff backoff = new Backoff(deadline);
-        while (true) {
-            try {
-                var _ = peers.leaderOnce(0, CALL, request, deadline);
-                return;
-            } catch (StoreException e) {
-                boolean again = switch (e.kind()) {
+        Predicate<RuntimeException> mayPass = failure -> failure instanceof StoreException e
+                && switch (e.kind()) {
                     case NO_LEADER -> true;
                     // After an unknown outcome, the last attempt may still be in progress.
                     case OVERLOADED ->
@@ -129,12 +126,7 @@ public final class Membership {
                     case OUTCOME_UNKNOWN -> !transfers;
                     default -> false;
                 };
-                if (!again) {
-                    throw e;
-                }
-                backoff.pauseOrThrow(e);
-            }
-        }
+        var _ = backoff.repeat(() -> peers.leaderOnce(0, CALL, request, deadline), mayPass);
     }
 
     /** Answers a request on the leader. */

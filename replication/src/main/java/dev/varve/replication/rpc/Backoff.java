@@ -1,6 +1,9 @@
 package dev.varve.replication.rpc;
 
 import dev.varve.storage.StoreException;
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Paces the attempts of one request until its deadline. The pauses double up to 100 ms. Not thread-safe. */
@@ -20,6 +23,26 @@ public final class Backoff {
     /** Returns whether a failed attempt may have taken effect. */
     public boolean mayHaveTakenEffect() {
         return unknown != null;
+    }
+
+    /** Repeats an attempt while it fails in a way that may pass, and time is left. */
+    public <T> T repeat(Supplier<T> attempt, Predicate<RuntimeException> mayPass) {
+        while (true) {
+            try {
+                return attempt.get();
+            } catch (RuntimeException e) {
+                if (!mayPass.test(e)) {
+                    throw e;
+                }
+                pauseOrThrow(e);
+            }
+        }
+    }
+
+    /** Returns a test for failures of some kinds. */
+    public static Predicate<RuntimeException> after(StoreException.Kind... kinds) {
+        return failure ->
+                failure instanceof StoreException known && List.of(kinds).contains(known.kind());
     }
 
     /** Waits before the next attempt, or throws if no time is left for one. */

@@ -128,26 +128,15 @@ public final class Peers {
 
     /** Calls one node, once. It waits for a free place among the calls. */
     public <Q, A> A call(String node, int shard, Rpc<Q, A> rpc, Q request, Deadline deadline) {
-        CompletableFuture<A> answer = begin(node, shard, rpc, request, deadline);
+        CompletableFuture<A> answer = new Backoff(deadline)
+                .repeat(
+                        () -> sendOrThrow(node, shard, rpc, request, Tasks.tenant(), deadline),
+                        Backoff.after(Kind.OVERLOADED));
         // The transport ends a call to another node, and knows whether it was sent.
         if (node.equals(node()) && !deadline.await(answer)) {
             throw new StoreException(Kind.OUTCOME_UNKNOWN, "node '" + node + "' has not answered in time");
         }
         return Tasks.join(answer);
-    }
-
-    private <Q, A> CompletableFuture<A> begin(String node, int shard, Rpc<Q, A> rpc, Q request, Deadline deadline) {
-        Backoff backoff = new Backoff(deadline);
-        while (true) {
-            try {
-                return sendOrThrow(node, shard, rpc, request, Tasks.tenant(), deadline);
-            } catch (StoreException e) {
-                if (e.kind() != Kind.OVERLOADED) {
-                    throw e;
-                }
-                backoff.pauseOrThrow(e);
-            }
-        }
     }
 
     /**
@@ -208,17 +197,7 @@ public final class Peers {
 
     /** Calls the leader of a group. After a failure that {@linkplain Rpc#mayPass may pass} it tries again. */
     public <Q, A> A leader(int shard, Rpc<Q, A> rpc, Q request, Deadline deadline) {
-        Backoff backoff = new Backoff(deadline);
-        while (true) {
-            try {
-                return leaderOnce(shard, rpc, request, deadline);
-            } catch (RuntimeException e) {
-                if (!rpc.mayPass().test(e)) {
-                    throw e;
-                }
-                backoff.pauseOrThrow(e);
-            }
-        }
+        return new Backoff(deadline).repeat(() -> leaderOnce(shard, rpc, request, deadline), rpc.mayPass());
     }
 
     /** Makes one attempt of {@link #leader}, for a caller that has more to do between two attempts. */
@@ -243,19 +222,19 @@ public final class Peers {
 
     /** Calls the replicas of a shard {@linkplain #inTurn in turn}, again and again, until one answers. */
     public <Q, A> Answered<A> anyReplica(int shard, Rpc<Q, A> rpc, Q request, Deadline deadline) {
-        Backoff backoff = new Backoff(deadline);
-        while (true) {
-            Answers<A> round = inTurn(shard, rpc, request, deadline, Long.MAX_VALUE);
-            Map.Entry<String, A> answer = round.values.firstEntry();
-            if (answer != null) {
-                return new Answered<>(answer.getKey(), answer.getValue());
-            }
-            Map.Entry<String, RuntimeException> last = round.failures.lastEntry();
-            backoff.pauseOrThrow(
-                    last != null
-                            ? last.getValue()
-                            : new StoreException(Kind.NO_LEADER, "no replica of " + name(shard) + " is known"));
+        return new Backoff(deadline).repeat(() -> anyReplicaOnce(shard, rpc, request, deadline), rpc.mayPass());
+    }
+
+    /** Makes one round of {@link #anyReplica}. If no replica answers, it throws the last failure. */
+    public <Q, A> Answered<A> anyReplicaOnce(int shard, Rpc<Q, A> rpc, Q request, Deadline deadline) {
+        Answers<A> round = inTurn(shard, rpc, request, deadline, Long.MAX_VALUE);
+        Map.Entry<String, A> answer = round.values.firstEntry();
+        if (answer != null) {
+            return new Answered<>(answer.getKey(), answer.getValue());
         }
+        throw round.failures.isEmpty()
+                ? new StoreException(Kind.NO_LEADER, "no replica of " + name(shard) + " is known")
+                : round.failures.lastEntry().getValue();
     }
 
     /**

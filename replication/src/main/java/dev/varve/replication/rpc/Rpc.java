@@ -2,7 +2,6 @@ package dev.varve.replication.rpc;
 
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.transport.CallHandler;
-import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -32,13 +31,12 @@ public record Rpc<Q, A>(
 
     /** Declares a message that is sent again only if it has certainly had no effect. */
     public static <Q, A> Rpc<Q, A> of(int number, Codec<Q> request, Codec<A> answer) {
-        return new Rpc<>(number, request, answer, false, false, failure -> is(Kind.NO_LEADER, failure));
+        return new Rpc<>(number, request, answer, false, false, Backoff.after(Kind.NO_LEADER));
     }
 
     /** Returns this message as one that only reads, or whose repetition has no further effect. */
     public Rpc<Q, A> repeatable() {
-        return new Rpc<>(
-                number, request, answer, true, isUrgent, mayPass.or(failure -> is(Kind.OUTCOME_UNKNOWN, failure)));
+        return new Rpc<>(number, request, answer, true, isUrgent, mayPass.or(Backoff.after(Kind.OUTCOME_UNKNOWN)));
     }
 
     /** See {@link #isUrgent}. */
@@ -49,10 +47,6 @@ public record Rpc<Q, A>(
     /** Returns this message with further failures that {@link #mayPass}. */
     public Rpc<Q, A> retryingIf(Predicate<RuntimeException> passes) {
         return new Rpc<>(number, request, answer, isRepeatable, isUrgent, mayPass.or(passes));
-    }
-
-    private static boolean is(Kind kind, RuntimeException failure) {
-        return failure instanceof StoreException known && known.kind() == kind;
     }
 
     /** Returns what a transport needs to let a handler answer this message, also for its own node. */

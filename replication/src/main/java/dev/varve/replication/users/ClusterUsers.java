@@ -125,20 +125,11 @@ public final class ClusterUsers implements ServedUsers {
     }
 
     private UserOutcome askLeader(UserCodec.Forwarded request, Deadline deadline) {
-        Backoff backoff = new Backoff(deadline);
-        while (true) {
-            try {
-                // The message carries no deadline, but this node knows it.
-                return peers.node().equals(replica.leader())
-                        ? Tasks.join(decide(request, deadline))
-                        : peers.leaderOnce(0, CALL, request, deadline);
-            } catch (StoreException e) {
-                if (e.kind() != Kind.NO_LEADER) {
-                    throw e;
-                }
-                backoff.pauseOrThrow(e);
-            }
-        }
+        // The message carries no deadline, but this node knows it.
+        Supplier<UserOutcome> attempt = () -> peers.node().equals(replica.leader())
+                ? Tasks.join(decide(request, deadline))
+                : peers.leaderOnce(0, CALL, request, deadline);
+        return new Backoff(deadline).repeat(attempt, Backoff.after(Kind.NO_LEADER));
     }
 
     private static UserOutcome unlessFailed(UserOutcome outcome) {

@@ -161,17 +161,7 @@ final class Recovery {
 
     /** Repeats a check whose refusal may end by itself. */
     static <T> T patiently(Deadline patience, Supplier<T> check) {
-        Backoff backoff = new Backoff(patience);
-        while (true) {
-            try {
-                return check.get();
-            } catch (StoreException e) {
-                if (e.kind() != Kind.OVERLOADED && e.kind() != Kind.NO_LEADER) {
-                    throw e;
-                }
-                backoff.pauseOrThrow(e);
-            }
-        }
+        return new Backoff(patience).repeat(check, Backoff.after(Kind.OVERLOADED, Kind.NO_LEADER));
     }
 
     private Found plan(int shard, @Nullable String from, Sender sender, Deadline patience) {
