@@ -3,9 +3,15 @@ package dev.varve.systemtests.steps;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.backup.progress.ProgressListener;
+import dev.varve.backup.repository.DirectoryRepository;
+import dev.varve.backup.repository.OpenRepository;
+import dev.varve.backup.repository.Repository;
+import dev.varve.backup.restore.ShardStaging;
 import dev.varve.cli.Console;
 import dev.varve.cli.Main;
 import dev.varve.server.VarveServer;
+import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.io.ByteArrayOutputStream;
@@ -40,6 +46,26 @@ final class Backups {
         Set<String> before = clients.keptTraces();
         if (varve("backup", "create", directory.resolve("repository").toString())) {
             expected = before;
+        }
+    }
+
+    boolean exist() {
+        return !expected.isEmpty();
+    }
+
+    /** Does the work of {@code varve restore --shard} on the simulated disk of a node. It may fail. */
+    boolean stage(int shard, Machine machine) {
+        try (Repository objects = new DirectoryRepository(Environment.system(), directory.resolve("repository"))) {
+            var _ = ShardStaging.run(
+                    OpenRepository.open(objects, null),
+                    machine.environment(),
+                    machine.data,
+                    shard,
+                    ProgressListener.NONE);
+            return true;
+        } catch (IOException e) { // A node with a new disk may not have joined yet.
+            machine.lastFailure = "restore --shard " + shard + " -> " + e;
+            return false;
         }
     }
 

@@ -230,8 +230,8 @@ final class Clients {
         }
     }
 
-    /** Checks the traces, and drops the writes that have left none. That keeps the search of the checker short. */
-    private List<Call> withoutVoidWrites(List<Call> calls) {
+    /** Checks that no acknowledged write is lost, and returns all entries. */
+    Map<String, String> checkTraces() {
         Map<String, String> all = new ConcurrentHashMap<>();
         cluster.until("all keys can be listed", () -> {
             Map<String, String> listed = entries(call("a", "GET /v1/keys?limit=100000&", ""));
@@ -241,7 +241,12 @@ final class Clients {
         assertThat(keptTraces.stream().filter(trace -> !all.containsKey(trace)))
                 .as("lost writes")
                 .isEmpty();
-        Set<String> written = Set.copyOf(all.values());
+        return all;
+    }
+
+    /** Checks the traces, and drops the writes that have left none. That keeps the search of the checker short. */
+    private List<Call> withoutVoidWrites(List<Call> calls) {
+        Set<String> written = Set.copyOf(checkTraces().values());
         return calls.stream()
                 .filter(call -> call.outcome().kind() != Outcome.Kind.UNKNOWN
                         || written.contains(call.operation().value()))

@@ -90,6 +90,19 @@ final class Cluster implements AutoCloseable {
         wiped.addAll(nodes);
     }
 
+    /** Restarts nodes without their replicas of a shard, and waits until the other groups have leaders. */
+    void loseShard(int shard, List<String> nodes) {
+        kill(nodes);
+        nodes.forEach(name -> node(name).deleteReplica(shard));
+        start(nodes);
+        until(
+                "the other groups are whole",
+                () -> open().count() == NODES.size()
+                        && reports()
+                                .filter(report -> report.shard() != shard)
+                                .allMatch(report -> report.upToDate() && leader(report.shard()) != null));
+    }
+
     /** Returns the nodes that have ever lost their disks. */
     Set<String> wiped() {
         return Set.copyOf(wiped);
@@ -111,7 +124,8 @@ final class Cluster implements AutoCloseable {
                 .max(Comparator.comparingLong(Catalogue::nextJobNumber)
                         .thenComparingInt(each -> each.jobs().stream()
                                 .mapToInt(job -> List.of(Job.Step.values()).indexOf(job.step()))
-                                .sum()))
+                                .sum())
+                        .thenComparingInt(each -> -each.retired().size()))
                 .orElse(Catalogue.EMPTY);
     }
 
@@ -164,7 +178,7 @@ final class Cluster implements AutoCloseable {
         return catalogue.runningJobs().isEmpty()
                 && reports().allMatch(report -> report.voters().size() >= 3 && !report.joint())
                 && catalogue.drained().stream().allMatch(node -> catalogue.replicasOn(node) == 0)
-                && replicas.size() == 3 * catalogue.listed().size()
+                && replicas.size() == 3 * catalogue.rows().size()
                 && replicas.stream().allMatch(report -> isVoter(report, catalogue) && report.upToDate())
                 && catalogue.shards().stream().allMatch(shard -> leader(shard) != null)
                 && running().stream().allMatch(Machine::isReady);
@@ -185,7 +199,7 @@ final class Cluster implements AutoCloseable {
 
     /** Returns the shards for which a node votes, as the catalogue says. */
     Set<Integer> votesOf(String node) {
-        return catalogue().listed().stream()
+        return catalogue().rows().stream()
                 .filter(shard -> shard.voters().stream().map(MessageIds::node).anyMatch(node::equals))
                 .map(Catalogue.Listed::id)
                 .collect(Collectors.toSet());
@@ -255,9 +269,12 @@ final class Cluster implements AutoCloseable {
                     status.jobs().stream()
                             .filter(job -> job.number() > 3 || job.isRunning())
                             .forEach(job -> state.append("\n  " + job.toJson()));
+                    status.retired()
+                            .forEach(old ->
+                                    state.append("\n  retired " + old.shard().id() + ": " + old.note()));
                     state.append("\n  " + status.balancer());
                 });
-        catalogue().listed().forEach(shard -> state.append("\n  shard " + shard.id() + ": " + shard.voters()));
+        catalogue().rows().forEach(shard -> state.append("\n  shard " + shard.id() + ": " + shard.voters()));
         return state.toString();
     }
 

@@ -26,6 +26,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -43,7 +44,8 @@ import org.slf4j.LoggerFactory;
  * <ul>
  *   <li>{@code -Dvarve.steps.rows=N} sets their number.
  *   <li>{@code "-Dvarve.steps.only=ROW;ROW"} runs the rows that a failure has named.
- *   <li>{@code -Dvarve.steps.log=true} shows the logs of the nodes.
+ *   <li>{@code -Dvarve.steps.procedures=REGEX} draws rows only for the procedures whose names contain a match.
+ *   <li>{@code -Dvarve.steps.log=true} shows the steps, and the logs of the nodes.
  * </ul>
  */
 @Tag("proof")
@@ -53,6 +55,8 @@ class EveryStepTest {
     /** A trial mostly waits. */
     private static final int AT_ONCE = Integer.getInteger("varve.steps.at-once", 4);
 
+    private static final Pattern PROCEDURES = Pattern.compile(System.getProperty("varve.steps.procedures", ""));
+
     /** These rows have found faults, and are part of each run. */
     private static final List<String> KNOWN_ROWS = List.of(
             "move | SWAP: configuration 1 of shard 1 | partition with resets of ac",
@@ -61,6 +65,7 @@ class EveryStepTest {
             "spanning write | prepare 1 of shard 2 | wipe of c",
             "transfer of a shard | timeout-now 1 of shard 1 | slow disks and kill of b");
 
+    private static final boolean LOGS = Boolean.getBoolean("varve.steps.log");
     private static final List<Logger> LOGGERS = Stream.of("ROOT", "com.alipay.sofa.jraft", "varve.audit")
             .map(name -> (Logger) LoggerFactory.getLogger(name))
             .toList();
@@ -95,7 +100,7 @@ class EveryStepTest {
 
     @BeforeAll
     static void silenceTheNodes() {
-        for (Logger logger : Boolean.getBoolean("varve.steps.log") ? List.<Logger>of() : LOGGERS) {
+        for (Logger logger : LOGS ? List.<Logger>of() : LOGGERS) {
             LEVELS.put(logger, logger.getLevel());
             logger.setLevel(Level.OFF);
         }
@@ -143,12 +148,17 @@ class EveryStepTest {
     /** Returns the steps of all procedures. Each step of a job must be among them. */
     private Map<Procedure, List<String>> findSteps() throws Exception {
         Map<Procedure, List<String>> steps = new ConcurrentSkipListMap<>();
-        var _ = inParallel(List.of(Procedure.values()), procedure -> () -> {
+        List<Procedure> procedures =
+                Stream.of(Procedure.values()).filter(EveryStepTest::isWanted).toList();
+        var _ = inParallel(procedures, procedure -> () -> {
             List<String> found = inTrial(procedure, Trial::findSteps);
-            System.out.printf("%s has %d steps%n", procedure, found.size());
+            System.out.printf("%s has %d steps%s%n", procedure, found.size(), LOGS ? ": " + found : "");
             assertThat(found).as("the steps of " + procedure).isNotEmpty();
             return steps.put(procedure, found);
         });
+        if (procedures.size() < Procedure.values().length) {
+            return steps;
+        }
         List<String> all = steps.values().stream().flatMap(List::stream).toList();
         for (Job.Step step : EnumSet.complementOf(EnumSet.of(Job.Step.DONE, Job.Step.CANCELLED))) {
             assertThat(all)
@@ -158,12 +168,19 @@ class EveryStepTest {
         return steps;
     }
 
+    private static boolean isWanted(Procedure procedure) {
+        return PROCEDURES.matcher(procedure.toString()).find();
+    }
+
     /** Draws rows. The procedures take turns, and no step comes twice before all have come. */
     private List<Row> draw(Map<Procedure, List<String>> steps) {
         Random random = new Random(seed);
         List<Procedure> procedures = new ArrayList<>(steps.keySet());
         Collections.shuffle(procedures, random);
-        List<Row> rows = new ArrayList<>(KNOWN_ROWS.stream().map(Row::parse).toList());
+        List<Row> rows = new ArrayList<>(KNOWN_ROWS.stream()
+                .map(Row::parse)
+                .filter(row -> isWanted(row.procedure))
+                .toList());
         List<Kind> kinds = List.of(Kind.values());
         Map<Procedure, List<String>> left = new HashMap<>();
         int count = Integer.getInteger("varve.steps.rows", 8);

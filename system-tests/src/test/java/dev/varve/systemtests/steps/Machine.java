@@ -20,6 +20,7 @@ import dev.varve.testkit.SimulatedCrash;
 import dev.varve.testkit.SimulatedFileSystem;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
@@ -59,6 +60,7 @@ final class Machine {
     }
 
     final String name;
+    final Path data;
     final int httpPort = FreePort.find();
     final int respPort = FreePort.find();
     final int raftPort = FreePort.find();
@@ -66,7 +68,6 @@ final class Machine {
     /** The last request that the server has failed, with its answer. */
     volatile String lastFailure = "";
 
-    private final Path data;
     private final AtomicInteger powerCuts = new AtomicInteger();
     private volatile SimulatedFileSystem disk;
     private volatile boolean slow;
@@ -90,8 +91,7 @@ final class Machine {
     void start(Map<String, Address> peers, String advertisedHttp) {
         var _ = closed.join();
         ServerOptions options = options(peers).advertisedHttp(advertisedHttp).build();
-        Environment environment =
-                new Environment(seen(FileSystem.class, disk), Ticker.system(), InstantSource.system(), new Random());
+        Environment environment = environment();
         CompletableFuture<VarveServer> server = new CompletableFuture<>();
         started = server;
         starter = Thread.ofPlatform().name("start-" + name).daemon().start(() -> {
@@ -166,6 +166,32 @@ final class Machine {
 
     void wipe() {
         disk = new SimulatedFileSystem();
+    }
+
+    /** Returns what a program on this machine sees, until the power is cut. */
+    Environment environment() {
+        return new Environment(seen(FileSystem.class, disk), Ticker.system(), InstantSource.system(), new Random());
+    }
+
+    /** Deletes the directory of a shard. The machine must be off. */
+    void deleteReplica(int shard) {
+        Path shards = data.resolve(FileName.SHARDS);
+        try {
+            deleteTree(shards.resolve(Integer.toString(shard)));
+            disk.syncDirectory(shards);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private void deleteTree(Path tree) throws IOException {
+        if (disk.isDirectory(tree)) {
+            for (String entry : disk.list(tree)) {
+                deleteTree(tree.resolve(entry));
+            }
+            disk.syncDirectory(tree);
+        }
+        disk.delete(tree);
     }
 
     /** Sets whether each fsync takes a second. */

@@ -39,13 +39,16 @@ record Message(String kind, int group, long index) {
             MessageIds.PROGRESS,
             MessageIds.SHARD_STATUS,
             MessageIds.SHARD_LEADER,
-            MessageIds.SHARD_REPORT);
+            MessageIds.SHARD_REPORT,
+            MessageIds.SHARD_LOAD);
 
     private static final Map<Integer, String> NAMES = names();
     private static final List<String> CALLS =
             List.of("lock extend get walk scan renew confirm unlock prepare finish ask raise".split(" ", -1));
-    private static final List<String> ORDERS =
-            List.of("flush choose-key split trim set-voters create delete transfer".split(" ", -1));
+    private static final List<String> ORDERS = List.of(
+            ("flush choose-key split trim set-voters create delete transfer confirm-unsplit merge merge-revision"
+                            + " finish-merge release")
+                    .split(" ", -1));
 
     private static Map<Integer, String> names() {
         Map<Integer, String> names =

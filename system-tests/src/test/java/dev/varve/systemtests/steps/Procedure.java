@@ -23,6 +23,67 @@ enum Procedure {
             job(trial, "split?key=f");
         }
     },
+    MERGE(0) {
+        // The root and the target swap their leaders. That of the target then lacks the source, and pulls pages.
+        @Override
+        void prepare(Trial trial) {
+            enlargeTarget(trial);
+            trial.cluster.until("a leads the target", () -> trial.cluster.handOver(1, "a"));
+            trial.cluster.until("b leads the root", () -> trial.cluster.handOver(0, "b"));
+        }
+
+        @Override
+        void run(Trial trial) {
+            job(trial, MERGE_REQUEST);
+        }
+
+        @Override
+        void check(Trial trial) {
+            super.check(trial);
+            deleteRetired(trial);
+        }
+    },
+    CANCELLED_MERGE(1) {
+        @Override
+        void prepare(Trial trial) {
+            enlargeTarget(trial);
+        }
+
+        @Override
+        void run(Trial trial) {
+            job(trial, MERGE_REQUEST);
+            cancel(trial);
+        }
+
+        // A cancellation may come too late. Otherwise the shards can still be merged.
+        @Override
+        void check(Trial trial) {
+            merge(trial);
+            trial.clients.checkTraces();
+        }
+    },
+    DELETION_OF_RETIRED_SHARDS(0) {
+        @Override
+        void prepare(Trial trial) {
+            enlargeTarget(trial);
+            merge(trial);
+        }
+
+        @Override
+        void run(Trial trial) {
+            var _ = trial.cluster.node("d").administer(SHORT_REST, "");
+        }
+
+        @Override
+        boolean hasEnded(Cluster cluster) {
+            return cluster.catalogue().retired().isEmpty() && cluster.isWhole();
+        }
+
+        @Override
+        void check(Trial trial) {
+            deleteRetired(trial);
+        }
+    },
     MOVE(1) {
         @Override
         void run(Trial trial) {
@@ -39,7 +100,7 @@ enum Procedure {
         @Override
         void run(Trial trial) {
             job(trial, "move?shard=1&from=c&to=d");
-            var _ = trial.cluster.node("d").administer("POST /v1/shards/cancel?job=" + trial.job, "");
+            cancel(trial);
         }
     },
     REFILL(2, "c") {
@@ -147,7 +208,37 @@ enum Procedure {
         void run(Trial trial) {
             recover(trial, "c", 0);
         }
+    },
+    RESTORE_OF_A_SHARD(2) {
+        // The nodes keep their other replicas, since the root needs a leader.
+        @Override
+        void prepare(Trial trial) {
+            trial.cluster.until("a backup is made", () -> {
+                trial.backups.create();
+                return trial.backups.exist();
+            });
+            trial.cluster.loseShard(group, Layout.VOTERS.get(group));
+            trial.cluster.until("the shard is staged", () -> trial.backups.stage(group, trial.cluster.node("a")));
+        }
+
+        @Override
+        void run(Trial trial) {
+            var _ = trial.cluster.node("d").administer("POST /v1/shards/restore?confirm=true&from=a&shard=2", "");
+        }
+
+        @Override
+        boolean beginsWithLoss() {
+            return true;
+        }
+
+        @Override
+        void resume(Trial trial) {
+            trial.remedies.recoverShard(group);
+        }
     };
+
+    private static final String MERGE_REQUEST = "merge?shard=1&with=2";
+    private static final String SHORT_REST = "POST /v1/shards/balancer?rest=1";
 
     /** The group whose leader matters most. */
     final int group;
@@ -161,8 +252,24 @@ enum Procedure {
         this.lost = Set.of(lost);
     }
 
+    /** Brings a whole cluster into the state in which the procedure begins. */
+    void prepare(Trial trial) {}
+
     /** Asks for the procedure, once. That may fail, and the procedure may go on afterwards. */
     abstract void run(Trial trial);
+
+    /** Returns whether the cluster has nothing left to do for the request. */
+    boolean hasEnded(Cluster cluster) {
+        return lost.size() > 1 || cluster.isWhole();
+    }
+
+    /** Returns whether replicas are missing before the disturbance. The other nodes need not serve all keys then. */
+    boolean beginsWithLoss() {
+        return !lost.isEmpty();
+    }
+
+    /** Repeats a request without which the cluster cannot become whole. All nodes have been started. */
+    void resume(Trial trial) {}
 
     /** Checks the result when the cluster is whole again. An accepted job must be done, or have had a reason. */
     void check(Trial trial) {
@@ -175,6 +282,35 @@ enum Procedure {
     static void job(Trial trial, String request) {
         Answer answer = trial.cluster.node("d").administer("POST /v1/shards/" + request, "");
         trial.job = answer.isSuccess() ? ShardJob.parse(answer.body()).number() : 0;
+    }
+
+    static void cancel(Trial trial) {
+        var _ = trial.cluster.node("d").administer("POST /v1/shards/cancel?job=" + trial.job, "");
+    }
+
+    /** The larger shard is the target, and the names of the steps depend on that. */
+    static void enlargeTarget(Trial trial) {
+        trial.cluster.administer("a", "PUT /v1/key?key=ballast", "x".repeat(100_000));
+        trial.cluster.until("all replicas have the ballast", trial.cluster::isInStep);
+    }
+
+    /** Merges the two shards, unless that has happened. */
+    static void merge(Trial trial) {
+        trial.cluster.until("the shards are merged", () -> {
+            boolean isWhole = trial.cluster.isWhole();
+            boolean isMerged = trial.cluster.catalogue().listed().size() == 1;
+            if (isWhole && !isMerged) {
+                var _ = trial.cluster.node("d").administer("POST /v1/shards/" + MERGE_REQUEST, "");
+            }
+            return isWhole && isMerged && trial.cluster.isWhole();
+        });
+    }
+
+    /** Waits until no node has a replica of a retired shard. The keys must not depend on these. */
+    static void deleteRetired(Trial trial) {
+        trial.cluster.administer("a", SHORT_REST, "");
+        trial.cluster.until("the retired shards are deleted", () -> DELETION_OF_RETIRED_SHARDS.hasEnded(trial.cluster));
+        trial.clients.checkTraces();
     }
 
     static void recover(Trial trial, String node, int group) {

@@ -2,11 +2,9 @@ package dev.varve.systemtests.steps;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.replication.node.ReplicaReport;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.sharding.Shards;
 import dev.varve.systemtests.steps.Disturbance.Kind;
-import dev.varve.systemtests.steps.Machine.Answer;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -39,6 +37,7 @@ final class Trial implements AutoCloseable {
     final Cluster cluster;
     final Clients clients;
     final Backups backups;
+    final Remedies remedies;
 
     /** The number of the job that the procedure has begun, or 0. */
     volatile long job;
@@ -55,6 +54,7 @@ final class Trial implements AutoCloseable {
                 procedure == Procedure.ENABLING ? layout.plain() : layout.sharded(), layout.directory(), seed);
         clients = new Clients(cluster);
         backups = new Backups(cluster, clients, directory);
+        remedies = new Remedies(cluster, backups);
     }
 
     /** Runs the procedure without a disturbance, and returns its steps. */
@@ -83,6 +83,9 @@ final class Trial implements AutoCloseable {
         clients.setTimeout(Duration.ofSeconds(10));
         cluster.network.heal();
         Cluster.NODES.forEach(node -> cluster.node(node).setSlow(false));
+        if (procedure == Procedure.RESTORE_OF_A_SHARD) {
+            request.join(); // An operator repeats the command only when it has ended.
+        }
         if (needsRecovery && !recover()) {
             return End.NOT_RECOVERABLE;
         }
@@ -118,6 +121,7 @@ final class Trial implements AutoCloseable {
             cluster.until(key + " is written", () -> clients.write("a", List.of(key)));
         }
         cluster.until("all replicas have the keys", () -> cluster.isWhole() && cluster.isInStep());
+        procedure.prepare(this);
         cluster.lose(procedure.lost);
         for (int group = 0; group < Layout.VOTERS.size() && !procedure.lost.isEmpty(); group++) {
             int each = group;
@@ -140,7 +144,7 @@ final class Trial implements AutoCloseable {
                 () -> !cluster.steps.isWatching()
                         || (request.isDone()
                                 && cluster.steps.quietNanos() > QUIET.toNanos()
-                                && (procedure.lost.size() > 1 || cluster.isWhole())));
+                                && procedure.hasEnded(cluster)));
         return request;
     }
 
@@ -162,7 +166,7 @@ final class Trial implements AutoCloseable {
     private void endure(Disturbance disturbance) {
         long began = clients.nanos();
         var _ = Cluster.holdsWithin(FAULT, () -> false);
-        if (disturbance.nodes().size() > 1 || !procedure.lost.isEmpty()) {
+        if (disturbance.nodes().size() > 1 || procedure.beginsWithLoss()) {
             return;
         }
         List<String> others = Cluster.NODES.stream()
@@ -175,43 +179,12 @@ final class Trial implements AutoCloseable {
         }
     }
 
-    /** Does what the manual says: recovers the root and each shard that has no leader. False if it cannot be done. */
+    /** Returns false if a group cannot be recovered. */
     private boolean recover() {
         cluster.start(Cluster.NODES.stream()
                 .filter(node -> !cluster.wiped().contains(node))
                 .toList());
-        Answer[] refusal = {new Answer(0, "")};
-        boolean ended = Cluster.holdsWithin(Cluster.PATIENCE, () -> {
-            Integer group = Stream.concat(Stream.of(0), cluster.catalogue().shards().stream())
-                    .filter(each -> cluster.leader(each) == null)
-                    .findFirst()
-                    .orElse(null);
-            for (Machine machine : group == null ? List.<Machine>of() : cluster.running()) {
-                refusal[0] = machine.administer(
-                        "POST /v1/shards/recover?confirm=true&shard=" + group + "&from=" + machine.name, "");
-                if (refusal[0].isSuccess() || isFinal(refusal[0])) {
-                    break;
-                }
-            }
-            return isFinal(refusal[0]) || (group == null && hasNoNewShard());
-        });
-        assertThat(ended)
-                .as(() -> "the recovery gets " + refusal[0] + cluster.state())
-                .isTrue();
-        return !isFinal(refusal[0]);
-    }
-
-    /** A recovery can complete a split, whose child then needs a recovery too. */
-    private boolean hasNoNewShard() {
-        return cluster.reports()
-                .filter(report -> report.state() == ReplicaReport.State.RUNNING)
-                .allMatch(report -> cluster.leader(report.shard()) != null);
-    }
-
-    /** The manual names these two cases. */
-    private static boolean isFinal(Answer refusal) {
-        return refusal.body().contains("the cluster has no shards")
-                || refusal.body().contains("is from before the split");
+        return remedies.recoverAll();
     }
 
     /** Starts all nodes. One with a new disk must not be ready before it has the replicas for which it votes. */
@@ -220,6 +193,7 @@ final class Trial implements AutoCloseable {
         String replaced = cluster.wiped().stream().findAny().orElse("a");
         Set<Integer> votes = new HashSet<>(cluster.votesOf(replaced));
         cluster.start(Cluster.NODES);
+        procedure.resume(this);
         if (isOnlyLoss) {
             cluster.until("the node with the new disk is ready", cluster.node(replaced)::isReady);
             List<Integer> lacking = votes.stream()
