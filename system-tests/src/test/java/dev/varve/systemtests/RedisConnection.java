@@ -32,6 +32,11 @@ public final class RedisConnection implements AutoCloseable {
         in = new BufferedInputStream(socket.getInputStream());
     }
 
+    /** Lets each further reply take any time. Otherwise it may take two minutes. */
+    public void waitForEver() throws IOException {
+        socket.setSoTimeout(0);
+    }
+
     /**
      * Sends a command and returns its reply: {@code +OK}, {@code -ERR ...}, {@code :1}, {@code nil}, {@code "text"},
      * {@code [a, b]}, or a map of RESP3 as <code>{key, value}</code>.

@@ -261,7 +261,7 @@ final class Accounts {
     private boolean follow(String urls, Reply range, int linesMax) {
         NavigableMap<Long, long[]> states = new ConcurrentSkipListMap<>(Map.of(range.revision(), state(range)));
         watches.add(states);
-        String after = range.text().replaceFirst("(?s).*\"revision\":\"([^\"]+)\".*", "$1");
+        String after = StoreClient.revisionIn(range.text());
         boolean started = false;
         try (VarveClient client = VarveClient.connect(urls);
                 Watch watch = client.watch(PREFIX.getBytes(UTF_8), after)) {

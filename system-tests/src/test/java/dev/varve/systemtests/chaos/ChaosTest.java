@@ -34,13 +34,14 @@ import org.junit.jupiter.params.provider.EnumSource;
  * history fails. Revisions never go back, repeated requests get the same answer and change nothing, no answer has
  * damaged data, and damage is repaired within five minutes. In the end all nodes are ready and hold the same data.
  *
- * <p>With {@code -Dvarve.chaos.shards=true} there are five nodes. An operator enables, splits and moves shards and
- * drains nodes, while the balancer runs with waits of seconds. The boundaries lie inside the groups of keys, and
+ * <p>With {@code -Dvarve.chaos.shards=true} there are five nodes. An operator enables, splits, merges and moves shards
+ * and drains nodes, while the balancer runs with waits of seconds. The boundaries lie inside the groups of keys, and
  * revisions must be in order only for each key. Further clients span shards with {@link WriterLists}, which must be
- * serializable, and with {@link Accounts}, which must keep their sum, also in {@link Restores}. In the end every job
- * has ended, no prepared row stays, and the replicas of each shard are equal. A run goes on until it has split, moved,
- * drained and spanned shards, without faults once its time is over, and fails if it never does. Each third fault is
- * {@linkplain JobAim aimed} at a step of a job.
+ * serializable, and with {@link Accounts}, which must keep their sum, also in {@link Restores}. Each {@link Workload}
+ * has state that a merge must keep. In the end every job has ended, no prepared row stays, and the replicas of each
+ * shard are equal. A run goes on until it has split, merged, moved, drained and spanned shards, without faults once its
+ * time is over, and fails if it never does. Each third fault is {@linkplain JobAim aimed} at a step of a job. A run of
+ * two minutes or more ends with a {@link Sleep}.
  *
  * <p>After each fault, each set of keys must take a write again. A run fails if no call completes for a minute while
  * the cluster is sound.

@@ -8,7 +8,7 @@ enum Check {
     HISTORIES,
     /** In the end all nodes and replicas hold the same, and each acknowledged write. */
     LOST_WRITES,
-    /** The accounts keep their sum after each line of a watch, and agree with the answers. */
+    /** The accounts keep their sum after each line of a watch, and agree with the answers. No message is missed. */
     WATCHES,
     /** The accounts keep their sum in each restored moment, and the latest moment has all keys. */
     RESTORED_MOMENTS,

@@ -74,7 +74,7 @@ final class JobAim {
     /** Counts the step that the job has after the delay. */
     private Hit hit(JobLog.Entry entry, RandomGenerator random) throws IOException {
         List<String> nodes = new ArrayList<>(entry.nodes());
-        nodes.addAll(operator.nodesOf(entry.shard()));
+        entry.shards().forEach(shard -> nodes.addAll(operator.nodesOf(shard)));
         LockSupport.parkNanos(random.nextLong(TimeUnit.MILLISECONDS.toNanos(1L << random.nextInt(DELAY_BITS_MAX + 1))));
         Job.Step step = read().stream()
                 .filter(later -> later.job() == entry.job())

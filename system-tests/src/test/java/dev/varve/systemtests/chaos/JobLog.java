@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -24,8 +25,8 @@ final class JobLog {
 
     private static final Pattern LINE = Pattern.compile("ShardJobs: job (\\d+) \\((.*?)\\): ([a-z]+)");
 
-    /** A split names its child first. */
-    private static final Pattern SHARD = Pattern.compile("shard (\\d+)");
+    /** The shards that exist before the job. */
+    private static final Pattern SHARD = Pattern.compile("(?<!split |into )shards? (\\d+)(?: and (\\d+))?");
 
     private final Path directory;
     private final List<String> nodes;
@@ -34,10 +35,10 @@ final class JobLog {
     /**
      * The start of a step.
      *
-     * @param shard the shard that is split or moved
+     * @param shards the shard that is split or moved, or the two that are merged
      * @param nodes the root's leader, and the source and target of a move
      */
-    record Entry(long job, Job.Step step, int shard, List<String> nodes) {}
+    record Entry(long job, Job.Step step, List<Integer> shards, List<String> nodes) {}
 
     /** @param directory in which each node has its own */
     JobLog(Path directory, List<String> nodes) {
@@ -71,14 +72,16 @@ final class JobLog {
 
     private Entry entry(String leader, MatchResult line) {
         Stream<String> named = Stream.of(line.group(2).split("[ ,]", -1)).filter(nodes::contains);
-        int shard = SHARD.matcher(line.group(2))
+        List<Integer> shards = SHARD.matcher(line.group(2))
                 .results()
-                .mapToInt(number -> Integer.parseInt(number.group(1)))
-                .reduce(0, (_, later) -> later);
+                .limit(1)
+                .flatMap(ids -> Stream.of(ids.group(1), ids.group(2)).filter(Objects::nonNull))
+                .map(Integer::valueOf)
+                .toList();
         return new Entry(
                 Long.parseLong(line.group(1)),
                 Job.Step.valueOf(line.group(3).toUpperCase(Locale.ROOT)),
-                shard,
+                shards,
                 Stream.concat(Stream.of(leader), named).toList());
     }
 }

@@ -66,7 +66,10 @@ final class Nemesis {
         ofJobs.keySet().retainAll(AIMED);
     }
 
-    /** Goes on until the run is {@linkplain Chaos#isLate late} or {@linkplain Chaos#isOver over}. */
+    /**
+     * Goes on until the run is {@linkplain Chaos#isLate late} or {@linkplain Chaos#isOver over}. A {@link Sleep} may
+     * follow.
+     */
     void run() {
         long begin = chaos.recorder().nanos();
         chaos.throughput().recovered(begin);
@@ -74,6 +77,15 @@ final class Nemesis {
             chaos.attempt(Check.HARNESS, this::round);
         }
         lastedNanos = chaos.recorder().nanos() - begin;
+        Sleep sleep = shards == null ? null : shards.sleep();
+        if (sleep != null && !chaos.isOver()) {
+            strike(draw(Map.of("sleep", sleep), new ArrayList<>()));
+            chaos.attempt(Check.HARNESS, () -> {
+                if (chaos.awaitReady(cluster) && awaitWrites()) {
+                    sleep.awaitDeletion();
+                }
+            });
+        }
     }
 
     private void round() throws IOException, InterruptedException {

@@ -6,6 +6,8 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.random.RandomGenerator;
@@ -23,6 +25,7 @@ final class Session implements AutoCloseable {
     private final RandomGenerator random;
     private int node;
     private long names;
+    private boolean waitsForEver;
     private @Nullable RedisConnection redis;
 
     /** The addresses of a node. */
@@ -69,6 +72,11 @@ final class Session implements AutoCloseable {
         return name + "." + names++;
     }
 
+    /** Lets the replies on all further connections to a Redis port take any time. */
+    void waitForEver() {
+        waitsForEver = true;
+    }
+
     /** Goes to another node now and then. That ends a {@code WATCH}. */
     void wander() {
         if (random.nextInt(20) == 0) {
@@ -83,6 +91,11 @@ final class Session implements AutoCloseable {
 
     Reply get(String target) throws InterruptedException {
         return checked(chaos.http().exchange(nodes.get(node).url(), "GET", target, null, null));
+    }
+
+    Reply putIfMatch(String key, String revision, String value) throws InterruptedException {
+        Map<String, String> condition = Map.of("If-Match", '"' + revision + '"');
+        return checked(chaos.http().request(nodes.get(node).url(), "PUT", "/v1/key?key=" + key, value, condition));
     }
 
     /** Half of the batches have an {@code Idempotency-Key}, and are repeated until their outcome is known. */
@@ -103,7 +116,7 @@ final class Session implements AutoCloseable {
 
     private Reply checked(StoreClient.Response response) {
         Kind kind = switch (response.status()) {
-            case 200 -> Kind.DONE;
+            case 200, 204 -> Kind.DONE;
             case 412 -> Kind.MISSED;
             case StoreClient.Response.UNSENT, 503, 507 -> Kind.REFUSED;
             case StoreClient.Response.LOST, 504 -> Kind.UNKNOWN;
@@ -114,19 +127,46 @@ final class Session implements AutoCloseable {
 
     /** Sends commands one after the other, and returns the reply of the last. Only that one may write. */
     Reply redis(List<List<String>> commands) {
+        return redis(commands, "");
+    }
+
+    /** @param miss an error that is no violation */
+    Reply redis(List<List<String>> commands, String miss) {
         int sent = 0;
         try {
             RedisConnection connection =
                     redis != null ? redis : new RedisConnection(nodes.get(node).redisPort());
             redis = connection;
+            if (waitsForEver) {
+                connection.waitForEver();
+            }
             String reply;
             do {
                 reply = connection.call(commands.get(sent++).toArray(String[]::new));
             } while (sent < commands.size() && !reply.startsWith("-"));
-            return ended(new Reply(kind(reply), reply, 0));
+            return ended(new Reply(reply.equals(miss) ? Kind.MISSED : kind(reply), reply, 0));
         } catch (IOException away) {
             return ended(new Reply(sent < commands.size() ? Kind.REFUSED : Kind.UNKNOWN, away.toString(), 0));
         }
+    }
+
+    /** Waits for the next message of a subscription. If it is not done, the subscription has ended. */
+    Reply message() {
+        try {
+            String reply = Objects.requireNonNull(redis).reply();
+            return ended(new Reply(kind(reply), reply, 0));
+        } catch (IOException closed) {
+            return ended(new Reply(Kind.REFUSED, closed.toString(), 0));
+        }
+    }
+
+    /** Repeats a transaction that only reads until it succeeds. */
+    Reply require(List<List<String>> commands) throws IOException, InterruptedException {
+        List<Reply> replies = new ArrayList<>();
+        chaos.require(
+                "no node answers " + commands.getFirst().getFirst(),
+                () -> replies.add(transaction(commands)) && replies.getLast().isDone());
+        return replies.getLast();
     }
 
     /** Sends commands between {@code MULTI} and {@code EXEC}. */

@@ -14,6 +14,7 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -39,6 +40,12 @@ final class ShardChaos implements AutoCloseable {
     /** A run with fewer spanning writes, reads, transfers or lines of watches has shown too little. */
     private static final int LEAST = 20;
 
+    /** One prefix in each of the first shards, outside the keys of the other clients. */
+    private static final List<String> REGIONS = List.of("a-side/", "b-side/", "c0/side/", "e-side/");
+
+    /** Retired shards stay for about a minute. So a node sleeps through a merge only in a run of this length. */
+    private static final Duration WITH_SLEEP = Duration.ofMinutes(2);
+
     private static final Pattern UNFINISHED = Pattern.compile("(?m)^varve_(prepared_rows|spanning_commands) [1-9]");
 
     /** Transfers of leaders and votes are no jobs, so only the logs show them. */
@@ -55,7 +62,11 @@ final class ShardChaos implements AutoCloseable {
     private final WriterLists lists;
     private final Archive archive;
     private final Restores restores;
+    private final List<Mailbox> mailboxes;
+    private final List<Workload> workloads;
+    private final @Nullable Sleep sleep;
     private final List<Thread> watchers = new ArrayList<>();
+    private final List<Thread> listeners = new ArrayList<>();
     private int sessions;
 
     /** The work of a client. */
@@ -85,6 +96,21 @@ final class ShardChaos implements AutoCloseable {
         this.lists = new WriterLists(chaos, operator);
         this.archive = new Archive(chaos, directory.resolve("backup"), urls, length);
         this.restores = new Restores(chaos, archive.repository(), accounts, length, random.split());
+        // Each of the first boundaries has one of these two shards on one side.
+        this.mailboxes = List.of(new Mailbox(chaos, REGIONS.get(1)), new Mailbox(chaos, REGIONS.get(2)));
+        this.workloads = List.of(
+                mailboxes.getFirst(),
+                mailboxes.getLast(),
+                new Locks(chaos, operator, REGIONS),
+                new LargeHash(chaos, operator, REGIONS.get(1) + "hash", REGIONS.getLast() + "hash"),
+                new Cache(chaos, REGIONS.get(2) + "cache/", urls.getFirst()));
+        this.sleep = length.compareTo(WITH_SLEEP) < 0 ? null : new Sleep(chaos, cluster, operator, directory);
+    }
+
+    /** Returns the fault that follows all others, or null. */
+    @Nullable
+    Sleep sleep() {
+        return sleep;
     }
 
     /** Fits the faults to shards. The balancer replaces nodes, and a shard survives one lost disk. */
@@ -129,6 +155,11 @@ final class ShardChaos implements AutoCloseable {
         for (int i = 0; i < CLIENTS; i++) {
             Work call = i % 2 == 0 ? lists::call : accounts::call;
             threads.add(start(session -> repeat(session, call)));
+        }
+        workloads.forEach(workload -> threads.add(start(session -> repeat(session, workload::step))));
+        for (Mailbox mailbox : mailboxes) {
+            listeners.add(start(mailbox::subscribe));
+            listeners.add(start(mailbox::work));
         }
         watchers.add(start(session -> accounts.watch(session, urls, Integer.MAX_VALUE)));
         watchers.add(start(session -> accounts.watch(session, urls, SHORT_WATCH_LINES)));
@@ -189,11 +220,16 @@ final class ShardChaos implements AutoCloseable {
         long writes = lists.spanningWrites();
         long transfers = accounts.spanningTransfers();
         long lines = accounts.lines();
+        List<BooleanSupplier> messages =
+                mailboxes.stream().map(Mailbox::progress).toList();
         return awaitShards(
-                "spanning writes or watches stall although nothing is done to the nodes",
-                () -> lists.spanningWrites() > writes
-                        && accounts.spanningTransfers() > transfers
-                        && accounts.lines() > lines);
+                        "spanning writes or watches stall although nothing is done to the nodes",
+                        () -> lists.spanningWrites() > writes
+                                && accounts.spanningTransfers() > transfers
+                                && accounts.lines() > lines)
+                && awaitShards(
+                        "a subscriber or a blocked command stalls although nothing is done to the nodes",
+                        () -> messages.stream().allMatch(BooleanSupplier::getAsBoolean));
     }
 
     /** Returns whether each shard gets all its replicas, and the root its voters. */
@@ -225,6 +261,10 @@ final class ShardChaos implements AutoCloseable {
     private @Nullable String lack() {
         if (operator.doneByHand("split") <= ShardOperator.BOUNDARIES.size() || operator.doneByHand("move") == 0) {
             return "too few splits or moves have ended";
+        } else if (operator.merges() == 0) {
+            return "no merge has ended";
+        } else if (!workloads.stream().allMatch(Workload::hasWorked)) {
+            return "a client has done nothing: " + workloadSummary();
         } else if (operator.doneByBalancer() == 0 || operator.drains() == 0) {
             return "the balancer has ended no job, or no drain";
         } else if (lists.spanningWrites() < LEAST || lists.spanningReads() < LEAST || accounts.namedReads() == 0) {
@@ -248,6 +288,8 @@ final class ShardChaos implements AutoCloseable {
             chaos.attempt(Check.LIVENESS, this::awaitRest);
             chaos.attempt(Check.LOST_WRITES, () -> accounts.finish(session));
             chaos.attempt(Check.LOST_WRITES, () -> lists.finish(session));
+            workloads.forEach(workload -> chaos.attempt(Check.LOST_WRITES, () -> workload.finish(session)));
+            listeners.forEach(Thread::interrupt);
         }
         chaos.attempt(Check.WATCHES, accounts::compareWatches);
         chaos.attempt(
@@ -312,6 +354,10 @@ final class ShardChaos implements AutoCloseable {
                 .formatted(operator.summary(), accounts.spanningTransfers(), accounts.lines(), restores.moments());
     }
 
+    private String workloadSummary() {
+        return workloads.stream().map(Workload::summary).collect(Collectors.joining("; "));
+    }
+
     String summary() {
         Map<String, Long> steps = cluster.names().stream()
                 .flatMap(node -> BALANCER_STEP.matcher(cluster.node(node).log()).results())
@@ -323,6 +369,7 @@ final class ShardChaos implements AutoCloseable {
                 "transfers of leaders and votes that the balancer has begun, by rule: " + steps,
                 lists.summary(),
                 accounts.summary(),
+                workloadSummary(),
                 restores.summary() + "; " + archive.summary());
     }
 

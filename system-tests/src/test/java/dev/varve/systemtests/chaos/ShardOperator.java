@@ -12,22 +12,24 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableSet;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Enables shards, splits them inside the keys of the clients, moves their replicas, starts the balancer and drains
- * nodes, all by the routes of an operator. It runs on one thread; any thread may ask it.
+ * Enables shards, splits them inside the keys of the clients, merges them and splits them again, moves their replicas,
+ * starts the balancer and drains nodes, all by the routes of an operator. It runs on one thread; any thread may ask it.
  */
 final class ShardOperator implements Runnable {
 
@@ -37,7 +39,13 @@ final class ShardOperator implements Runnable {
     /** Each idle replica costs processor time. So a few splits are spread over the run. */
     private static final int SPLITS_MAX = 6;
 
+    /** With the retired ones. Three nodes must have room for all replicas. */
     private static final int SHARDS_MAX = 10;
+
+    /** Retired shards stay for about a minute, because of the archive. No merge begins while there are more. */
+    private static final int RETIRED_MAX = 2;
+
+    private static final long MERGE_NANOS = TimeUnit.SECONDS.toNanos(15);
 
     /** So short that the balancer replaces a node during its restart, and soon undoes what the operator has done. */
     private static final String WAITS = "replace_after=5&rest=4";
@@ -65,17 +73,26 @@ final class ShardOperator implements Runnable {
     private final RandomGenerator random;
     private final long splitNanos;
     private final AtomicInteger turn = new AtomicInteger();
-    private final NavigableSet<String> boundaries = new ConcurrentSkipListSet<>();
     private final Map<Long, ShardJob> ended = new ConcurrentHashMap<>();
     private final AtomicInteger drains = new AtomicInteger();
     private final AtomicInteger stoppedDrains = new AtomicInteger();
     private volatile @Nullable ShardStatus last;
+    private volatile NavigableSet<String> boundaries = new TreeSet<>();
+
+    /** Whether all {@link #BOUNDARIES} have existed once. */
+    private volatile boolean isFounded;
+
+    /** The address of a node that sleeps, or null. */
+    private volatile @Nullable String avoided;
 
     /** Whether a fault waits for a job. */
     private volatile boolean hurried;
 
     /** From then on a fault gets a split. If none waits, the split begins a while later. */
     private volatile long nextSplitNanos;
+
+    /** The same for a merge. */
+    private volatile long nextMergeNanos;
 
     private long nextDrainNanos;
 
@@ -108,32 +125,42 @@ final class ShardOperator implements Runnable {
     }
 
     private void act(ShardStatus status) throws InterruptedException {
-        List<String> missing =
-                BOUNDARIES.stream().filter(key -> !boundaries.contains(key)).toList();
+        List<String> missing = missing();
         if (status.replicas() == 0) {
             ask("POST", "/v1/shards/enable?replicas=3&confirm=true&paused=true");
-        } else if (status.shards().isEmpty() || !missing.isEmpty()) {
+        } else if (status.shards().isEmpty() || !isFounded) {
             if (running(status).isEmpty() && !missing.isEmpty()) {
                 splitAt(missing.getFirst());
             }
         } else {
             setBalancer(status);
             drain(status);
-            if (running(status).stream().filter(job -> job.rule() == null).count() < JOBS_MAX && !isCalm()) {
-                beginJob(status);
+            if (running(status).stream().filter(job -> job.rule() == null).count() < JOBS_MAX) {
+                beginJob(status, missing);
             }
         }
+    }
+
+    /** Returns the first boundaries that do not exist yet, or that a merge has removed. */
+    private List<String> missing() {
+        return BOUNDARIES.stream().filter(key -> !boundaries.contains(key)).toList();
+    }
+
+    private static Stream<ShardStatus.Shard> withRetired(ShardStatus status) {
+        return Stream.concat(status.shards().stream(), status.retired().stream().map(ShardStatus.Retired::shard));
     }
 
     /** Returns true in a third of a long run. The faults and the balancer go on. */
     private boolean isCalm() {
         return drains.get() > 2
+                && avoided == null
                 && TimeUnit.NANOSECONDS.toSeconds(chaos.recorder().nanos()) / CALM_SECONDS % 3 == 2;
     }
 
     private void setBalancer(ShardStatus status) throws InterruptedException {
         boolean small = TimeUnit.NANOSECONDS.toSeconds(chaos.recorder().nanos()) / SMALL_SECONDS % 3 == 2
-                && status.shards().size() < SHARDS_MAX
+                && merges() > 0 // The small limit refuses merges.
+                && withRetired(status).count() < SHARDS_MAX
                 && done(job -> job.kind().equals("split") && job.rule() != null) == 0;
         long bytes = small ? SMALL_SHARD_BYTES : LARGE_SHARD_BYTES;
         ShardStatus.Balancer balancer = status.balancer();
@@ -206,20 +233,41 @@ final class ShardOperator implements Runnable {
             return List.of();
         }
         hurried = true;
-        return !boundaries.containsAll(BOUNDARIES) || isSplitDue(status)
+        if (missing().isEmpty() && isMergeDue(status)) {
+            return List.of(Step.COPY, Step.FLUSH, Step.WRITE, Step.LINK, Step.TRIM);
+        }
+        return !missing().isEmpty() || isSplitDue(status)
                 ? List.of(Step.FLUSH, Step.WRITE, Step.LINK, Step.TRIM)
                 : List.of(Step.FETCH, Step.SWAP);
+    }
+
+    private boolean isMergeDue(ShardStatus status) {
+        boolean waitsForFault = !hurried && merges() > 0 && avoided == null;
+        return chaos.recorder().nanos() > nextMergeNanos + (waitsForFault ? MERGE_NANOS / 2 : 0)
+                && status.retired().size() <= RETIRED_MAX
+                && running(status).stream().noneMatch(job -> job.kind().equals("merge"));
     }
 
     private boolean isSplitDue(ShardStatus status) {
         boolean waitsForFault = !hurried && doneByHand("split") > BOUNDARIES.size();
         return doneByHand("move") > 0
                 && chaos.recorder().nanos() > nextSplitNanos + (waitsForFault ? splitNanos / 2 : 0)
-                && status.shards().size() < SHARDS_MAX;
+                && withRetired(status).count() < SHARDS_MAX - RETIRED_MAX;
     }
 
-    private void beginJob(ShardStatus status) throws InterruptedException {
-        if (isSplitDue(status) && split(status)) {
+    private void beginJob(ShardStatus status, List<String> missing) throws InterruptedException {
+        if (!missing.isEmpty()) { // The clients cannot span shards without it, so this does not pause.
+            splitAt(missing.getFirst());
+        } else if (!isCalm()) {
+            beginAnyJob(status);
+        }
+    }
+
+    private void beginAnyJob(ShardStatus status) throws InterruptedException {
+        if (isMergeDue(status) && merge(status)) {
+            nextMergeNanos = chaos.recorder().nanos() + (merges() > 0 ? MERGE_NANOS : 0);
+            hurried = false;
+        } else if (isSplitDue(status) && split(status)) {
             nextSplitNanos = chaos.recorder().nanos() + splitNanos;
             hurried = false;
         } else if (hurried || doneByHand("move") == 0 || random.nextInt(10) == 0) {
@@ -227,6 +275,21 @@ final class ShardOperator implements Runnable {
                 hurried = false;
             }
         }
+    }
+
+    /** Removes any boundary between two shards without a job. One of the first boundaries is made again at once. */
+    private boolean merge(ShardStatus status) throws InterruptedException {
+        List<Integer> ids = status.shards().stream().map(ShardStatus.Shard::id).toList();
+        List<List<Integer>> pairs = IntStream.range(1, ids.size())
+                .mapToObj(upper -> ids.subList(upper - 1, upper + 1))
+                .filter(pair ->
+                        running(status).stream().noneMatch(job -> pair.stream().anyMatch(job::concerns)))
+                .toList();
+        if (pairs.isEmpty()) {
+            return false;
+        }
+        List<Integer> pair = any(pairs);
+        return ask("POST", "/v1/shards/merge?shard=" + pair.getFirst() + "&with=" + pair.getLast());
     }
 
     private boolean split(ShardStatus status) throws InterruptedException {
@@ -281,7 +344,13 @@ final class ShardOperator implements Runnable {
     }
 
     private String nextUrl() {
-        return urls.get(turn.getAndIncrement() % urls.size());
+        String url = urls.get(turn.getAndIncrement() % urls.size());
+        return url.equals(avoided) ? nextUrl() : url;
+    }
+
+    /** Sets the node that is not asked, since it sleeps. Merges do not pause meanwhile. Null ends that. */
+    void avoid(@Nullable String url) {
+        avoided = url;
     }
 
     /** Asks the next node. Returns null if it does not answer. */
@@ -292,11 +361,12 @@ final class ShardOperator implements Runnable {
             return null;
         }
         ShardStatus status = ShardStatus.parse(response.body());
-        for (ShardStatus.Shard shard : status.shards()) {
-            ShownKey start = shard.start();
-            if (start != null) {
-                boundaries.add(start.toString());
-            }
+        boundaries = status.shards().stream()
+                .flatMap(shard -> Stream.ofNullable(shard.start()))
+                .map(ShownKey::toString)
+                .collect(Collectors.toCollection(TreeSet::new));
+        if (missing().isEmpty()) {
+            isFounded = true;
         }
         last = status;
         status.jobs().stream().filter(job -> !job.isRunning()).forEach(job -> ended.put(job.number(), job));
@@ -314,7 +384,7 @@ final class ShardOperator implements Runnable {
                 && hasAllNodes(status)
                 && status.nodes().stream().allMatch(node -> node.answers() && (node.votes() || node.draining()))
                 && running(status).stream().allMatch(job -> job.kind().equals("move"))
-                && status.shards().stream().allMatch(shard -> shard.isWhole() && serving(shard) >= status.replicas());
+                && withRetired(status).allMatch(shard -> shard.isWhole() && serving(shard) >= status.replicas());
     }
 
     /** Returns whether every job has ended, and each replica that exists is a member and up to date. */
@@ -322,7 +392,7 @@ final class ShardOperator implements Runnable {
         ShardStatus status = status();
         return status != null
                 && running(status).isEmpty()
-                && status.shards().stream()
+                && withRetired(status)
                         .allMatch(shard -> shard.isWhole()
                                 && serving(shard) >= status.replicas()
                                 && serving(shard) == shard.replicas().size());
@@ -381,7 +451,40 @@ final class ShardOperator implements Runnable {
 
     /** Returns how many jobs of a kind have succeeded that the balancer has not begun. */
     long doneByHand(String kind) {
-        return done(job -> job.kind().equals(kind) && job.rule() == null);
+        return done(job -> job.kind().equals(kind) && job.rule() == null && !isPin(job));
+    }
+
+    /** A node that lags can show a boundary as missing. A split then only pins it. */
+    private static boolean isPin(ShardJob job) {
+        return job.kind().equals("split") && job.child() == null;
+    }
+
+    /** Returns how many merges have succeeded, also those of the balancer. */
+    long merges() {
+        return done(job -> job.kind().equals("merge"));
+    }
+
+    /** Returns the number of the last job that is known. */
+    long lastJob() {
+        return Stream.ofNullable(last)
+                .flatMap(status -> status.jobs().stream())
+                .mapToLong(ShardJob::number)
+                .max()
+                .orElse(0);
+    }
+
+    /** Returns the merges whose two partners are gone. */
+    List<ShardJob> completeMerges() {
+        ShardStatus status = last;
+        return ended.values().stream()
+                .filter(job -> job.kind().equals("merge") && job.step().equals(ShardJob.DONE))
+                .filter(job -> status != null
+                        && withRetired(status).noneMatch(shard -> partners(job).contains(shard.id())))
+                .toList();
+    }
+
+    static List<Integer> partners(ShardJob merge) {
+        return List.of(merge.shard(), Objects.requireNonNull(merge.partner()));
     }
 
     long doneByBalancer() {
@@ -403,12 +506,18 @@ final class ShardOperator implements Runnable {
     String summary() {
         Map<String, Long> jobs = ended.values().stream()
                 .collect(Collectors.groupingBy(
-                        job -> job.kind()
+                        job -> (isPin(job) ? "pin" : job.kind())
                                 + (job.rule() == null ? "" : " by " + job.rule())
                                 + (job.step().equals(ShardJob.DONE) ? "" : " " + job.step()),
                         TreeMap::new,
                         Collectors.counting()));
-        return "%d shards, jobs %s, %d drains completed and %d stopped early"
-                .formatted(boundaries.size() + 1, jobs, drains.get(), stoppedDrains.get());
+        return "%d shards, %d merges (the partners of %d are gone), jobs %s, %d drains completed and %d stopped early"
+                .formatted(
+                        boundaries.size() + 1,
+                        merges(),
+                        completeMerges().size(),
+                        jobs,
+                        drains.get(),
+                        stoppedDrains.get());
     }
 }

@@ -77,14 +77,23 @@ class StoreClient implements AutoCloseable {
     /** Sends any request. It gets the usual timeout, unless its target has one. */
     Response exchange(String url, String method, String target, @Nullable String body, @Nullable String idempotencyKey)
             throws InterruptedException {
+        return request(
+                url,
+                method,
+                target,
+                body,
+                idempotencyKey == null ? Map.of() : Map.of("Idempotency-Key", idempotencyKey));
+    }
+
+    /** Like {@link #exchange}, with any headers. */
+    Response request(String url, String method, String target, @Nullable String body, Map<String, String> headers)
+            throws InterruptedException {
         boolean isLong = target.contains("timeout=");
         String timeout = isLong ? "" : (target.contains("?") ? "&" : "?") + "timeout=" + TIMEOUT.toMillis() + "ms";
         HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(url + target + timeout))
                 .method(method, body == null ? BodyPublishers.noBody() : BodyPublishers.ofString(body))
                 .timeout(isLong ? Duration.ofSeconds(Program.PATIENCE_SECONDS) : TIMEOUT.plus(MARGIN));
-        if (idempotencyKey != null) {
-            request.header("Idempotency-Key", idempotencyKey);
-        }
+        headers.forEach(request::header);
         try {
             HttpResponse<String> response = http.send(request.build(), BodyHandlers.ofString(UTF_8));
             return new Response(response.statusCode(), response.body(), revision(response));
@@ -230,6 +239,11 @@ class StoreClient implements AutoCloseable {
         Map<String, String> entries = new HashMap<>();
         ENTRY.matcher(body).results().forEach(entry -> entries.put(entry.group(1), entry.group(2)));
         return entries;
+    }
+
+    /** Returns the last revision in the JSON of an answer. That is the revision of the whole answer. */
+    static String revisionIn(String body) {
+        return body.replaceFirst("(?s).*\"revision\":\"([^\"]+)\".*", "$1");
     }
 
     /** Returns the number in a revision. */
