@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.backup.restore.Moment;
 import dev.varve.client.BatchResult;
 import dev.varve.client.Change;
 import dev.varve.client.Changes;
@@ -79,6 +80,10 @@ import org.junit.jupiter.api.io.TempDir;
  * writers and queues. No subscriber may lose its connection by that. A version from 0.4.0 on does this before the
  * upgrade. Each restarted node then also leads a shard, and mixed versions split further shards. With an earlier
  * version, shards must be refused while a node is too old, and are enabled at the end.
+ *
+ * <p>A cluster that had shards keeps its level, although they are small and the balancer runs. A merge is refused while
+ * one node is old. Afterwards it works, and raises the level. {@code backup run} of the older version archives the
+ * upgrade and the way back, and that of the present version continues its repository. Both parts must restore.
  */
 @Tag("proof")
 @EnabledIfSystemProperty(named = TwoVersions.OLDER, matches = ".+")
@@ -93,9 +98,9 @@ class RollingUpgradeTest {
     private static final List<String> BOUNDARIES =
             List.of("app/java-n2/c", "@redis-db/3/jobs/n1/e", "app/redis-n3/c", "@redis-db/3/jobs/n3/p");
 
-    /** The keys of the splits while one node is upgraded, while two are, and after the upgrade. */
+    /** The keys of the splits while one node is upgraded, while two and three are, and after the last upgrade. */
     private static final List<String> LATER_BOUNDARIES =
-            List.of("app/java-n1/c", "app/redis-n1/c", "@redis-db/3/jobs/n2/p");
+            List.of("app/java-n1/c", "app/redis-n1/c", "app/redis-n2/c", "@redis-db/3/jobs/n2/p");
 
     private static final Pattern LEVEL = Pattern.compile("\"level\":(\\d+)");
 
@@ -122,6 +127,7 @@ class RollingUpgradeTest {
     private TwoVersions versions;
     private ClusterProcesses cluster;
     private ClientOptions options;
+    private UpgradeArchive archive;
     private volatile boolean stopped;
 
     /** Increments of the hot counter that have no answer. */
@@ -150,6 +156,16 @@ class RollingUpgradeTest {
                 Stream.concat(arguments.stream(), Stream.of("--resp=127.0.0.1:" + redisPorts.get(name)))
                         .toList());
         cluster = new ClusterProcesses(directory, NAMES, shared, (from, to, port) -> port, withRedis);
+        String urls = NAMES.stream().map(this::url).collect(Collectors.joining(","));
+        archive = new UpgradeArchive(
+                directory.resolve("backup"),
+                Map.of(
+                        "VARVE_URL",
+                        urls,
+                        "VARVE_SECRET",
+                        adminSecret,
+                        "VARVE_TLS_CA",
+                        tls.certificate().toString()));
         for (String name : NAMES) {
             cluster.node(name).launch();
         }
@@ -169,6 +185,7 @@ class RollingUpgradeTest {
     void stop() {
         stopped = true;
         threads.shutdownNow();
+        archive.close();
         cluster.close();
     }
 
@@ -201,19 +218,23 @@ class RollingUpgradeTest {
             if (shardsFirst) {
                 shard();
                 spreadLeaders();
+                archive.startOlder();
+                await("n1", "the first backup", archive::hasBackup);
             }
             for (int i = 0; i < NAMES.size(); i++) {
                 restart(NAMES.get(i), true);
-                if (shardsFirst && i < NAMES.size() - 1) {
+                if (shardsFirst) {
                     split(LATER_BOUNDARIES.subList(i, i + 1));
                 }
             }
             for (String name : NAMES) {
                 restart(name, false);
             }
+            Moment lastOlder = shardsFirst ? upgradeArchiver() : Moment.LATEST;
             upgradeForGood();
             if (shardsFirst) {
                 split(List.of(LATER_BOUNDARIES.getLast()));
+                merge();
             } else if (SHARDS) {
                 shard();
             }
@@ -232,6 +253,9 @@ class RollingUpgradeTest {
                 writer.check(ClusterProcesses.entries(client, writer.prefix), changes);
             }
             System.out.printf("Each of %d watches has reported the same %,d changes%n", watches.size(), changes.size());
+            if (shardsFirst) {
+                checkArchive(lastOlder, ClusterProcesses.entries(client, "app/"));
+            }
         }
         try (VarveClient admin = client("n1", adminSecret)) {
             assertThat(admin.document("POST", "/v1/cluster/compare", null, null).text())
@@ -305,10 +329,12 @@ class RollingUpgradeTest {
         for (String name : NAMES) {
             if (SHARDS && !olderHasShards() && name.equals(NAMES.getLast())) {
                 checkThatShardsAreRefused(name);
+            } else if (isSharded && name.equals(NAMES.getLast())) {
+                checkThatMergesAreRefused(name);
             }
             System.out.println("Upgrading " + name + " for good");
             stopUnderLoad(name);
-            if (olderHasShards()) { // The load needs no newer level, so only this option raises it.
+            if (olderHasShards() && !isSharded) { // The load needs no newer level. With shards, a merge raises it.
                 versions.upgrade(name, "--min-level=" + ClusterLevel.HIGHEST);
             } else {
                 versions.upgrade(name);
@@ -317,7 +343,7 @@ class RollingUpgradeTest {
             awaitWhole();
         }
         System.out.println("Waiting for the level");
-        int expected = olderHasShards() ? ClusterLevel.HIGHEST : ClusterLevel.EXPIRY;
+        int expected = isSharded ? olderLevel : olderHasShards() ? ClusterLevel.HIGHEST : ClusterLevel.EXPIRY;
         await("n1", "level " + expected, () -> level() >= expected);
         if (queues.isEmpty()) {
             startQueues();
@@ -339,6 +365,71 @@ class RollingUpgradeTest {
             }
             assertThat(level()).isLessThan(ClusterLevel.SHARDS);
         }
+    }
+
+    private void checkThatMergesAreRefused(String old) {
+        for (String leader : List.of(old, "n1")) {
+            awaitLeader(leader);
+            try (VarveClient admin = client("n1", adminSecret)) {
+                String request = new ShardChanges(admin, cluster.node("n1")).mergeAt(BOUNDARIES.getFirst());
+                assertThatThrownBy(() -> admin.change("POST", request))
+                        .as("led by %s", leader)
+                        .isInstanceOf(RefusedException.class)
+                        .hasMessageContaining(old);
+            }
+            assertThat(level()).isEqualTo(olderLevel);
+        }
+    }
+
+    /** Merges shards that the older version has made, inside the keys of a writer and of a queue. */
+    private void merge() {
+        List<Integer> subscriptions =
+                queues.stream().map(JobQueue::subscriptions).toList();
+        try (VarveClient admin = client("n2", adminSecret)) {
+            ShardChanges shards = new ShardChanges(admin, cluster.node("n2"));
+            await("n2", "the balancer says that its merges wait for the level", () -> {
+                ShardStatus.Balancer balancer = shards.status().balancer();
+                return balancer != null
+                        && balancer.obstacles().stream()
+                                .anyMatch(each -> each.cause().equals(ShardStatus.Obstacle.LEVEL));
+            });
+            assertThat(shards.status().jobs()).noneMatch(job -> job.kind().equals("merge"));
+            assertThat(level()).as("the level before the first merge").isEqualTo(olderLevel);
+            admin.change("POST", "/v1/shards/balancer?paused=true"); // It would merge all shards of the older version.
+            int before = shards.status().shards().size();
+            for (String key : BOUNDARIES.subList(0, 2)) {
+                System.out.println("Merging at " + key);
+                pace.underLoad(() -> shards.merge(key));
+                awaitWrites();
+            }
+            assertThat(shards.status().shards()).hasSize(before - 2);
+        }
+        assertThat(level()).isGreaterThanOrEqualTo(ClusterLevel.VERSION_0_5);
+        assertThat(queues.stream().map(JobQueue::subscriptions))
+                .as("connections of the subscribers")
+                .containsExactlyElementsOf(subscriptions);
+    }
+
+    /** Replaces the older archiver by the present one. Returns the last moment that the older one has stored. */
+    private Moment upgradeArchiver() throws IOException, InterruptedException {
+        archive.stop();
+        Moment end = archive.end();
+        archive.startPresent();
+        return end;
+    }
+
+    /** The writes of some writers span shards, so their counters show whether a moment is whole. */
+    private void checkArchive(Moment lastOlder, Map<String, String> contents) throws IOException, InterruptedException {
+        archive.stop();
+        Map<String, String> older = archive.restore(lastOlder, "app/");
+        for (Writer writer : writers) {
+            long keys = older.keySet().stream()
+                    .filter(key -> key.startsWith(writer.prefix))
+                    .count();
+            assertThat(older).containsEntry(writer.counter, Long.toString(keys - 1));
+        }
+        assertThat(archive.restore(Moment.LATEST, "app/")).isEqualTo(contents);
+        System.out.printf("The archive has %d backups, and restores the moments of both versions%n", archive.backups());
     }
 
     /** Afterwards the writes of two writers span shards, and so do the scripts and moves of two queues. */

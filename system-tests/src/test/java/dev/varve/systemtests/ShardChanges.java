@@ -8,9 +8,10 @@ import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardStatus;
 import java.net.URLEncoder;
 import java.time.Duration;
+import java.util.List;
 
 /**
- * Enables and splits shards by the routes of an operator. Each call returns when its job has succeeded.
+ * Enables, splits and merges shards by the routes of an operator. Each call returns when its job has succeeded.
  *
  * @param node has the log that a failure shows
  */
@@ -24,6 +25,21 @@ record ShardChanges(VarveClient admin, ServerProcess node) {
 
     void split(String key) {
         run("/v1/shards/split?key=" + URLEncoder.encode(key, UTF_8));
+    }
+
+    /** Returns the request that removes a boundary. */
+    String mergeAt(String key) {
+        List<ShardStatus.Shard> shards = status().shards();
+        int upper = shards.stream()
+                .map(shard -> String.valueOf(shard.start()))
+                .toList()
+                .indexOf(key);
+        return "/v1/shards/merge?shard=" + shards.get(upper - 1).id() + "&with="
+                + shards.get(upper).id();
+    }
+
+    void merge(String key) {
+        run(mergeAt(key));
     }
 
     ShardStatus status() {
