@@ -147,6 +147,25 @@ final class MergeRecovery {
     }
 
     /**
+     * Returns the orders that close the intakes of cancelled merges. A target that was recovered from a lagging replica
+     * may have lost the cancellation. It would copy its neighbour for ever, and refuse each split.
+     */
+    static List<Order> cancellations(Catalogue catalogue, Picture picture) {
+        List<Order> orders = new ArrayList<>();
+        for (Catalogue.Listed row : catalogue.listed()) {
+            NodeReport.Replica leader = picture.leader(row.id());
+            Intake intake = leader == null ? null : leader.intake();
+            if (leader != null
+                    && intake != null
+                    && intake.isOpen()
+                    && catalogue.isGone(intake.plan().merged())) {
+                orders.add(new Order.Merge(leader.node(), row.id(), Order.Merge.Verb.CANCEL, intake.plan()));
+            }
+        }
+        return orders;
+    }
+
+    /**
      * Returns the orders for the frozen sources whose targets cannot send them the outcome. An order with the revision
      * 0 needs that of the merged shard, if this has a leader.
      */

@@ -375,6 +375,9 @@ final class ShardJobs {
         for (Order order : RecoverySteps.orders(keeper.catalogue(), picture)) {
             var _ = send(order);
         }
+        for (Order order : MergeRecovery.cancellations(keeper.catalogue(), picture)) {
+            var _ = send(order);
+        }
         MergeRecovery.finishes(keeper.catalogue(), picture).forEach(order -> finish(order, picture));
         if (Epochs.of(term) == 0) {
             return;

@@ -159,6 +159,26 @@ class MergeRecoveryTest {
         assertThat(job().isCancelling()).isTrue();
     }
 
+    @Test
+    void anOpenIntakeOfACancelledMergeIsClosedAgain() {
+        beginMerge();
+        MergePlan plan = requireNonNull(job().merge());
+        scene.replica("a", 1).intake = new Intake(plan, true, Intake.Position.START, 0, 0);
+        assertThat(MergeRecovery.cancellations(scene.catalogue, scene.picture()))
+                .isEmpty();
+        endAsCancelled();
+        assertThat(MergeRecovery.cancellations(scene.catalogue, scene.picture()))
+                .containsExactly(new Order.Merge("a", 1, Order.Merge.Verb.CANCEL, plan));
+        scene.replica("a", 1).intake = new Intake(plan, false, Intake.Position.START, 0, 0);
+        assertThat(MergeRecovery.cancellations(scene.catalogue, scene.picture()))
+                .isEmpty();
+    }
+
+    private void endAsCancelled() {
+        scene.write(job().cancelled(1, "done"));
+        scene.catalogue = scene.catalogue.with(scene.catalogue.markingGone(List.of(3)));
+    }
+
     // ---- Known merges ----
 
     @Test

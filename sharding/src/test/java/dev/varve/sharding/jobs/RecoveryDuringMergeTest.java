@@ -5,8 +5,10 @@ import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Intake;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.node.Survivor;
 import dev.varve.replication.rpc.Tasks;
@@ -29,6 +31,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -243,6 +246,43 @@ class RecoveryDuringMergeTest {
         assertThat(catalogue.listed().stream().map(Catalogue.Listed::id).toList())
                 .isIn(List.of(1, 2), List.of(MERGED));
         assertThat(catalogue.listed(MERGED) == null).isEqualTo(catalogue.isGone(MERGED));
+    }
+
+    @Test
+    void aTargetThatHasMissedTheCancellationClosesItsIntakeAfterItsRecovery() throws IOException {
+        begin(3);
+        String rootLeader = requireNonNull(cluster.leader(0));
+        String survivor = rootLeader.equals("c") ? "b" : "c";
+        List<String> others =
+                cluster.names.stream().filter(name -> !name.equals(survivor)).toList();
+        AtomicBoolean isCut = new AtomicBoolean();
+        cluster.onChange = catalogue -> {
+            Job merge = catalogue.jobOf(MERGED);
+            if (merge != null && merge.step() == Job.Step.FLUSH && !isCut.getAndSet(true)) {
+                cluster.cutPower(survivor);
+                var _ = cluster.admin(rootLeader).cancel(merge.number(), SYSTEM, soon());
+            }
+        };
+        int target =
+                cluster.admin(rootLeader).merge(1, 2, SYSTEM, soon()).join().shard();
+        Shards root = Shards.of(cluster.node(rootLeader));
+        cluster.until(
+                "the merge has ended",
+                () -> isCut.get() && root.map().catalogue().runningJobs().isEmpty());
+        assumeTrue(root.map().catalogue().isGone(MERGED), "the cancellation came too late");
+        var _ = cluster.restorePower(random);
+        cluster.stop(others);
+        Disasters.destroy(cluster, target, others);
+        cluster.start(cluster.names);
+        cluster.awaitCatalogue();
+
+        var _ = cluster.admin("a")
+                .recover(target, survivor, true, SYSTEM, soon())
+                .join();
+        cluster.until("the intake is closed", () -> {
+            Intake intake = cluster.awaitLeader(target).shardView().intake();
+            return intake == null || !intake.isOpen();
+        });
     }
 
     /** Two nodes have no shard, and sleep from before the merge. One of them recovers the root. */
