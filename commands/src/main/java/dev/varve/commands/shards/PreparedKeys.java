@@ -213,6 +213,12 @@ public final class PreparedKeys {
         return row == null ? null : row.locks.retired();
     }
 
+    /** Returns the attempt that has frozen this source of a merge, or null. Takes no lock. */
+    public @Nullable AttemptId frozenBy() {
+        Row row = freeze;
+        return row == null ? null : row.locks.attempt();
+    }
+
     /** Returns the memory of the keys in prepared rows. Takes no lock. */
     long sizeBytes() {
         return openBytes;

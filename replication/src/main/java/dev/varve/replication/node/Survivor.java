@@ -1,5 +1,6 @@
 package dev.varve.replication.node;
 
+import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
@@ -28,6 +29,7 @@ import java.util.List;
  * @param oldVoters those that an unfinished change replaces; otherwise none
  * @param descriptor as far as it has applied its log
  * @param unappliedChildren the children of the splits in the rest of its log
+ * @param frozenTerm the term of the target's leader that has frozen it for a merge; 0 if it is not frozen
  */
 public record Survivor(
         String member,
@@ -40,7 +42,8 @@ public record Survivor(
         List<String> voters,
         List<String> oldVoters,
         Descriptor descriptor,
-        List<Integer> unappliedChildren) {
+        List<Integer> unappliedChildren,
+        long frozenTerm) {
 
     /** Raft's order of logs: the higher one has all committed entries of the lower one. */
     public static final Comparator<Survivor> BY_LOG =
@@ -64,6 +67,7 @@ public record Survivor(
         if (replica.shardView().trouble() != null) {
             throw new StoreException(StoreException.Kind.IO, "the replica cannot read its descriptor");
         }
+        AttemptId freeze = replica.shardView().prepared().frozenBy();
         RaftConfiguration members = replica.peers().configuration();
         return new Survivor(
                 replica.store().nodeId(),
@@ -76,7 +80,8 @@ public record Survivor(
                 members.voters(),
                 members.oldVoters(),
                 replica.shardView().descriptor(),
-                children);
+                children,
+                freeze == null ? 0 : freeze.term());
     }
 
     public String node() {
@@ -104,13 +109,13 @@ public record Survivor(
                 .longBytes(descriptor.encode())
                 .i32(unappliedChildren.size());
         unappliedChildren.forEach(out::i32);
-        return out.bytes();
+        return (frozenTerm == 0 ? out : out.i64(frozenTerm)).bytes(); // Only from level 9 on.
     }
 
     /** Reads what {@link #encode} has written. Throws an {@link IllegalArgumentException} if it is invalid. */
     public static Survivor decode(byte[] bytes) {
         BodyReader in = new BodyReader(bytes);
-        Survivor decoded = new Survivor(
+        return new Survivor(
                 in.text(),
                 in.i32(),
                 in.u8() != 0,
@@ -121,10 +126,15 @@ public record Survivor(
                 in.texts(),
                 in.texts(),
                 Descriptor.decode(in.longBytes()),
-                new ArrayList<>());
+                readChildren(in),
+                in.i64Or(0));
+    }
+
+    private static List<Integer> readChildren(BodyReader in) {
+        List<Integer> children = new ArrayList<>();
         for (int left = in.i32(); left > 0; left--) {
-            decoded.unappliedChildren.add(in.i32());
+            children.add(in.i32());
         }
-        return decoded;
+        return children;
     }
 }

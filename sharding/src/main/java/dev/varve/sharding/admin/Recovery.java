@@ -181,6 +181,11 @@ final class Recovery {
         KnownShards known = search.ask(replicas.answering, shard).known(); // Older nodes know no merge.
         RecoveryPlan plan = RecoveryCheck.plan(
                 shard, chosen, survivors, children(shard, known, catalogue, nodes), known.mergeOf(shard), catalogue);
+        RecoveryCheck.requireNoAbandonedMerge(
+                plan.survivor(),
+                known,
+                catalogue,
+                source -> inspect(nodes, source).survivors.values());
         String member = MessageIds.newMember(plan.survivor().node(), random);
         Catalogue.Listed row = new Catalogue.Listed(plan.survivor().descriptor(), List.of(member), plan.epoch());
         if (shard != Descriptor.ROOT && from != null) {

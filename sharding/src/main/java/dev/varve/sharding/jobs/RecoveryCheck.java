@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -100,6 +101,43 @@ public final class RecoveryCheck {
                 .sorted()
                 .toList();
         return new RecoveryPlan(shard, epoch + 1, best, lost);
+    }
+
+    /**
+     * Refuses a survivor whose log has a merge that was never committed, and that a later leader has given up. The
+     * recovery would commit it. But the source has thawed and keeps its keys, and the merged shard's id may be gone.
+     *
+     * @param replicas asks for the replicas of another shard
+     */
+    public static void requireNoAbandonedMerge(
+            Survivor survivor, KnownShards known, Catalogue catalogue, IntFunction<Collection<Survivor>> replicas) {
+        int shard = survivor.descriptor().id();
+        Descriptor newest = known.descriptor(shard);
+        Job job = catalogue.jobOf(shard);
+        for (int child : survivor.unappliedChildren()) {
+            if (known.mergeOf(shard) != null || (newest != null && LossCheck.hasChild(newest, child))) {
+                continue;
+            }
+            if (catalogue.isGone(child)
+                    || (job != null
+                            && job.kind() == Job.Kind.MERGE
+                            && job.child() == child
+                            && replicas.apply(job.partner()).stream().anyMatch(each -> hasThawed(each, survivor)))) {
+                throw invalid(
+                        "the replica on node '" + survivor.node() + "' would create shard " + child
+                                + " by a write that the cluster has given up, so some keys would have two shards or"
+                                + " none",
+                        "Start a node with a later replica of " + name(shard) + ". Or stop node '" + survivor.node()
+                                + "', and " + restore(shard));
+            }
+        }
+    }
+
+    /** A follower without the prepared row may lag. A source is frozen again only after it has thawed. */
+    private static boolean hasThawed(Survivor source, Survivor target) {
+        return source.frozenTerm() == 0
+                ? source.leads() && !source.descriptor().isRetired()
+                : source.frozenTerm() > target.lastTerm();
     }
 
     private static String restore(int shard) {

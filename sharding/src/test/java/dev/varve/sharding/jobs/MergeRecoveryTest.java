@@ -54,8 +54,8 @@ class MergeRecoveryTest {
     }
 
     private void survive(Descriptor shard, Integer... unapplied) {
-        survivors =
-                Map.of("c", new Survivor("c:1", 0, true, false, 2, 9, 5, THREE, List.of(), shard, List.of(unapplied)));
+        survivors = Map.of(
+                "c", new Survivor("c:1", 0, true, false, 2, 9, 5, THREE, List.of(), shard, List.of(unapplied), 0));
     }
 
     private LossPlan plan(int shard, @Nullable Descriptor archived, Descriptor... seen) {
@@ -172,6 +172,43 @@ class MergeRecoveryTest {
         scene.replica("a", 1).intake = new Intake(plan, false, Intake.Position.START, 0, 0);
         assertThat(MergeRecovery.cancellations(scene.catalogue, scene.picture()))
                 .isEmpty();
+    }
+
+    /** Checks the survivor of the target beside one replica of the source, which it gets by a message. */
+    private void checkBeside(boolean leads, long frozenTerm, Descriptor... seen) {
+        Survivor source = new Survivor("b:1", 0, true, leads, 2, 9, 5, THREE, List.of(), UPPER, List.of(), frozenTerm);
+        RecoveryCheck.requireNoAbandonedMerge(
+                requireNonNull(survivors.get("c")),
+                new KnownShards(scene.catalogue, List.of(seen)),
+                scene.catalogue,
+                shard -> shard == 2 ? List.of(Survivor.decode(source.encode())) : List.of());
+    }
+
+    @Test
+    void aSurvivorWithADecisionThatALaterLeaderHasGivenUpIsRefused() {
+        beginMerge();
+        survive(LOWER, 3);
+        checkBeside(true, 2);
+        checkBeside(false, 0);
+        checkBeside(true, 0, SOURCE);
+        assertThatThrownBy(() -> checkBeside(true, 0))
+                .as("the source has thawed")
+                .hasMessageContainingAll("has given up", "stop node 'c'", "--restored");
+        assertThatThrownBy(() -> checkBeside(true, 3))
+                .as("a later attempt has frozen the source")
+                .hasMessageContaining("has given up");
+
+        endAsCancelled();
+        assertThatThrownBy(() -> checkBeside(false, 0)).hasMessageContaining("has given up");
+        survive(LOWER);
+        checkBeside(true, 0);
+    }
+
+    @Test
+    void aSurvivorMayHaveYetToApplyTheSplitOfAChildThatIsGone() {
+        survive(FIRST, 2);
+        scene.catalogue = scene.catalogue.with(scene.catalogue.markingGone(List.of(2)));
+        checkBeside(true, 0);
     }
 
     private void endAsCancelled() {
