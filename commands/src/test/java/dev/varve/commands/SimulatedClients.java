@@ -36,6 +36,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.random.RandomGenerator;
@@ -55,6 +56,9 @@ final class SimulatedClients {
     private static final List<String> PLACES = List.of("c*", "i*");
 
     private static final long READ_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    /** A read across a deadline begins so long before it, and ends at least so long after it. */
+    private static final int SPAN_MILLIS = 50;
 
     final List<Transaction> history = new ArrayList<>();
 
@@ -247,6 +251,10 @@ final class SimulatedClients {
         if (random.nextBoolean()) {
             keys.add(letter() + "/" + call.id);
         }
+        put(call, keys);
+    }
+
+    private void put(Call call, Set<String> keys) {
         Write write = new Write();
         keys.forEach(key -> write.put(bytes(key), bytes(call.id)));
         putKeys.addAll(keys);
@@ -326,7 +334,7 @@ final class SimulatedClients {
 
     void findToken(Runnable then) {
         open++;
-        rounds.read(PLACES, found -> {
+        rounds.read(PLACES, Map.of(), found -> {
             if (found != null && found.values().stream().mapToInt(List::size).sum() != 1) {
                 cluster.violations.add("a read does not find the token in one place: " + found);
             }
@@ -348,10 +356,21 @@ final class SimulatedClients {
         expiring.put(deadlineNanos, key);
         history.add(new Transaction(absent(key), 0, 0, Kind.UNKNOWN, Map.of(), Set.of(key)));
         cluster.after((double) millis, () -> letExpire(key));
-        // Only a slow round one that spans the deadline shows this bug, and few of the usual reads have one.
-        for (int i = 0; cluster.bug == Bug.ROUND_TWO_IGNORES_AN_EXPIRY && i < 30; i++) {
-            cluster.after((deadlineNanos - cluster.nanos) / 1e6 - 1, () -> readInRounds(() -> {}));
-        }
+    }
+
+    /** Lets a slow read span the deadline of each key that expires. The usual reads hardly ever do. */
+    void readAcrossDeadlines() {
+        expiring.forEach((deadlineNanos, key) -> cluster.after(
+                Math.max(0, (deadlineNanos - cluster.nanos) / 1e6 - SPAN_MILLIS), () -> readAcrossDeadline(key)));
+    }
+
+    /** Round one reaches another shard only after a client has seen the expiry, and has then written there. */
+    private void readAcrossDeadline(String key) {
+        String other = (key.compareTo("h") < 0 ? "j/" : "a/") + key.replace('!', '-');
+        CompletableFuture<Boolean> written = new CompletableFuture<>();
+        readInRounds(new Call(() -> {}), List.of(key, other), Map.of(other, written));
+        cluster.after(
+                2.0 * SPAN_MILLIS, () -> read(key, () -> put(new Call(() -> written.complete(true)), Set.of(other))));
     }
 
     /** Lets the leader log its time or delete the key, and checks that no client has seen the key too late. */
@@ -408,9 +427,11 @@ final class SimulatedClients {
 
     /** Reads some keys in two rounds, and under locks if these fail. */
     void readInRounds(Runnable then) {
-        Call call = new Call(then);
-        List<String> keys = someKeys();
-        rounds.read(keys, found -> {
+        readInRounds(new Call(then), someKeys(), Map.of());
+    }
+
+    private void readInRounds(Call call, List<String> keys, Map<String, CompletableFuture<Boolean>> delays) {
+        rounds.read(keys, delays, found -> {
             if (found == null) {
                 readUnderLocks(call, keys, keys.size());
             } else {

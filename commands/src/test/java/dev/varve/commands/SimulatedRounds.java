@@ -34,9 +34,16 @@ final class SimulatedRounds {
         this.node = cluster.new Node();
     }
 
-    /** The callback gets the writers of each key, or null if the read must take locks. */
-    void read(List<String> keys, Consumer<@Nullable Map<String, List<String>>> callback) {
-        Read read = new Read();
+    /**
+     * The callback gets the writers of each key, or null if the read must take locks.
+     *
+     * @param delays a question of round one waits for the future of its first key
+     */
+    void read(
+            List<String> keys,
+            Map<String, CompletableFuture<Boolean>> delays,
+            Consumer<@Nullable Map<String, List<String>>> callback) {
+        Read read = new Read(delays);
         List<Wanted> wanted = keys.stream()
                 .map(key -> new Wanted(bytes(key), Integer.MAX_VALUE))
                 .toList();
@@ -50,10 +57,15 @@ final class SimulatedRounds {
     }
 
     private final class Read implements TwoRounds.Replicas {
+        private final Map<String, CompletableFuture<Boolean>> delays;
         private final Map<Long, SimulatedReplica> asked = new HashMap<>();
 
         /** The writers of each version that round one has shown. */
         private final Map<String, List<String>> versions = new HashMap<>();
+
+        Read(Map<String, CompletableFuture<Boolean>> delays) {
+            this.delays = delays;
+        }
 
         private static String version(String key, @Nullable Stored stored) {
             return key + "@" + (stored == null ? 0 : stored.revision());
@@ -79,6 +91,12 @@ final class SimulatedRounds {
 
         @Override
         public CompletableFuture<Optional<Shown>> show(List<Wanted> keys) {
+            CompletableFuture<Boolean> delay =
+                    delays.get(new String(keys.getFirst().key(), UTF_8));
+            return delay == null ? ask(keys) : delay.thenCompose(_ -> ask(keys));
+        }
+
+        private CompletableFuture<Optional<Shown>> ask(List<Wanted> keys) {
             SimulatedReplica replica = anyWith(keys.getFirst().key());
             return call(replica, cluster.random.nextInt(8) > 0, Optional.empty(), () -> show(replica, keys));
         }

@@ -84,6 +84,9 @@ class SpanningSimulationTest {
             }));
             if (merges == null) {
                 splitInTurn(List.of("f", "b", "i"));
+                if (cluster.bug == null || cluster.bug == Bug.ROUND_TWO_IGNORES_AN_EXPIRY) {
+                    clients.readAcrossDeadlines();
+                }
             } else {
                 merges.start();
             }
