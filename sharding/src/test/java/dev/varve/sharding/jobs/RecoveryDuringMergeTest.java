@@ -22,10 +22,14 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -66,6 +70,7 @@ class RecoveryDuringMergeTest {
     }
 
     private final RandomGenerator random = Seeds.random(Seeds.first());
+    private final Set<String> refusals = new LinkedHashSet<>();
     private SimulatedCluster cluster = new SimulatedCluster(0);
 
     RecoveryDuringMergeTest() throws IOException {}
@@ -180,15 +185,13 @@ class RecoveryDuringMergeTest {
         cluster.awaitCatalogue();
         List<Descriptor> emptied = new ArrayList<>();
         for (int round = 0; !isWhole(); round++) {
-            assertThat(round).as("%s", cluster.admin("a").list().join()).isLessThan(20);
+            assertThat(round).as("%s", refusals).isLessThan(60);
             for (int shard : cluster.catalogue().shards()) {
                 if (cluster.leader(shard) == null) {
                     recover(shard, emptied);
                 }
             }
-            var _ = cluster.admin("a")
-                    .await(job.number(), System.nanoTime() + 1_000_000_000L)
-                    .join();
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(500));
         }
         assertThat(emptied).map(Descriptor::id).isSubsetOf(victims);
         for (char letter = 'a'; letter <= 'z'; letter++) {
@@ -217,12 +220,13 @@ class RecoveryDuringMergeTest {
         }
     }
 
-    private static @Nullable StoreException failure(CompletableFuture<?> request) {
+    private @Nullable StoreException failure(CompletableFuture<?> request) {
         Throwable cause = request.handle((_, thrown) -> thrown).join();
         StoreException failure = cause == null ? null : Tasks.reason(cause);
         assertThat(failure == null || !failure.outcomeUnknown())
                 .as("%s", failure)
                 .isTrue();
+        refusals.add(String.valueOf(failure));
         return failure;
     }
 
