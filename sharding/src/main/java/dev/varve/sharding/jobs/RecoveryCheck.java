@@ -118,19 +118,28 @@ public final class RecoveryCheck {
             if (known.mergeOf(shard) != null || (newest != null && LossCheck.hasChild(newest, child))) {
                 continue;
             }
-            if (catalogue.isGone(child)
-                    || (job != null
-                            && job.kind() == Job.Kind.MERGE
-                            && job.child() == child
-                            && replicas.apply(job.partner()).stream().anyMatch(each -> hasThawed(each, survivor)))) {
+            Collection<Survivor> source = job != null && job.kind() == Job.Kind.MERGE && job.child() == child
+                    ? replicas.apply(job.partner())
+                    : List.of();
+            String cause = "the replica on node '" + survivor.node() + "' would create shard " + child + " by a write";
+            String remedy = ". Or stop node '" + survivor.node() + "', and " + restore(shard);
+            if (catalogue.isGone(child) || source.stream().anyMatch(each -> hasThawed(each, survivor))) {
                 throw invalid(
-                        "the replica on node '" + survivor.node() + "' would create shard " + child
-                                + " by a write that the cluster has given up, so some keys would have two shards or"
-                                + " none",
-                        "Start a node with a later replica of " + name(shard) + ". Or stop node '" + survivor.node()
-                                + "', and " + restore(shard));
+                        cause + " that the cluster has given up, so some keys would have two shards or none",
+                        "Start a node with a later replica of " + name(shard) + remedy);
+            } else if (job != null && mayHaveThawed(source, survivor)) {
+                throw invalid(
+                        cause + " that the cluster may have given up, since shard " + job.partner()
+                                + " has later entries and no leader",
+                        "Start most nodes of shard " + job.partner() + remedy);
             }
         }
+    }
+
+    /** Without a leader a source cannot apply its whole log. It can have thawed only after the decision was logged. */
+    private static boolean mayHaveThawed(Collection<Survivor> source, Survivor target) {
+        return source.stream().noneMatch(Survivor::leads)
+                && source.stream().anyMatch(each -> each.lastMicros() > target.lastMicros());
     }
 
     /** A follower without the prepared row may lag. A source is frozen again only after it has thawed. */

@@ -205,6 +205,20 @@ class MergeRecoveryTest {
     }
 
     @Test
+    void aSurvivorWithADecisionIsRefusedIfTheSourceHasGoneOnAndHasNoLeaderToAsk() {
+        beginMerge();
+        survive(LOWER, 3);
+        Survivor later = new Survivor("b:1", 0, true, false, 2, 9, 6, THREE, List.of(), UPPER, List.of(), 0);
+
+        assertThatThrownBy(() -> RecoveryCheck.requireNoAbandonedMerge(
+                        requireNonNull(survivors.get("c")),
+                        new KnownShards(scene.catalogue, List.of()),
+                        scene.catalogue,
+                        _ -> List.of(later)))
+                .hasMessageContainingAll("may have given up", "Start most nodes of shard 2");
+    }
+
+    @Test
     void aSurvivorMayHaveYetToApplyTheSplitOfAChildThatIsGone() {
         survive(FIRST, 2);
         scene.catalogue = scene.catalogue.with(scene.catalogue.markingGone(List.of(2)));
