@@ -57,6 +57,7 @@ class RouteHeadersTest {
             Map.entry("DELETE /v1/backup/status", "?repository=r"),
             Map.entry("POST /v1/shards/recover", "?shard=1&from=n2"),
             Map.entry("POST /v1/shards/restore", "?shard=1&from=n2"),
+            Map.entry("POST /v1/shards/merge", "?shard=1&with=2"),
             Map.entry("POST /v1/shards/move", "?shard=1&to=n2"),
             Map.entry("PUT /v1/shards/drained", "?id=n2"),
             Map.entry("DELETE /v1/shards/drained", "?id=n2"),

@@ -45,6 +45,7 @@ class RouteRightsTest {
             entry("HEAD /v1/backup/log", "?from=0"),
             entry("DELETE /v1/backup/status", "?repository=r"),
             entry("POST /v1/admin/events/restores", "?prefix=k&to=2026-01-01T00:00:00Z"),
+            entry("POST /v1/shards/merge", "?shard=1&with=2"),
             entry("POST /v1/shards/move", "?shard=1&to=n2"),
             entry("POST /v1/shards/recover", "?shard=1&from=n2"),
             entry("POST /v1/shards/restore", "?shard=1&from=n2"),
