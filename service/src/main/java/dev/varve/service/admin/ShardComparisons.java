@@ -73,6 +73,7 @@ final class ShardComparisons {
         }
         Peers peers = shards.host().peers();
         return peers.start(tenant, () -> {
+            results.keySet().removeIf(shards.map().catalogue()::isGone);
             for (ShardMap.Shard shard : shards.map().shards()) {
                 results.put(
                         shard.id(), new Result(compare(peers, shard.id(), peers.at(deadlineNanos)), own(shard.id())));
