@@ -309,12 +309,14 @@ public final class KeyValueService {
         if (shards.isSharded()) {
             Executor suspended = request.suspend();
             IntConsumer callback = count -> suspended.execute(() -> counted.accept(count));
-            shards.router().countApplied(last.home(), last.revision(), wanted, waitUntilNanos, callback);
+            shards.router()
+                    .countApplied(caller.tenant(), last.home(), last.revision(), wanted, waitUntilNanos, callback);
             return;
         }
         read(caller, terms, request, reading -> {
             Executor suspended = request.suspend();
             reading.replica.countApplied(
+                    caller.tenant(),
                     reading.store.revision(),
                     wanted,
                     waitUntilNanos,

@@ -7,6 +7,7 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.GoneShards;
 import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.shards.WrongShard;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.group.AppliedQuestions;
 import dev.varve.replication.group.CommandRouter;
 import dev.varve.replication.group.GroupRequests;
@@ -374,11 +375,13 @@ public final class ShardRouter {
      *
      * @param callback receives the count once it is at least {@code wanted}, else at the deadline; must not block
      */
-    public void countApplied(byte[] home, long revision, int wanted, long deadlineNanos, IntConsumer callback) {
+    public void countApplied(
+            Tenant tenant, byte[] home, long revision, int wanted, long deadlineNanos, IntConsumer callback) {
         int shard = shardWith(home);
         AppliedQuestions others = lane(shard).applied;
         ShardReplica local = host.replica(shard);
         Runnable withoutThisNode = () -> others.count(
+                tenant,
                 revision,
                 wanted == Integer.MAX_VALUE ? wanted : wanted + 1,
                 deadlineNanos,
@@ -389,7 +392,7 @@ public final class ShardRouter {
         }
         local.awaitRevision(revision, deadlineNanos, failure -> {
             if (failure == null) {
-                others.count(revision, wanted, deadlineNanos, callback);
+                others.count(tenant, revision, wanted, deadlineNanos, callback);
             } else {
                 withoutThisNode.run();
             }

@@ -34,9 +34,6 @@ public final class AppliedQuestions {
 
     private static final int PAUSE_MILLIS = 20;
 
-    /** Clients can cause many counts, which must leave room for the node's own calls. */
-    private static final Tenant TENANT = Tenant.user("(applied revisions)");
-
     private final Peers peers;
     private final RaftTransport transport;
     private final Supplier<List<String>> others;
@@ -69,7 +66,7 @@ public final class AppliedQuestions {
      *
      * @param callback receives the most members that had it in one round
      */
-    public void count(long revision, int wanted, long deadlineNanos, IntConsumer callback) {
+    public void count(Tenant tenant, long revision, int wanted, long deadlineNanos, IntConsumer callback) {
         Question question = new Question(revision, ROUND_MILLIS);
         Deadline deadline = peers.at(deadlineNanos);
         AtomicInteger most = new AtomicInteger();
@@ -78,9 +75,9 @@ public final class AppliedQuestions {
                 deadline.sleep(PAUSE_MILLIS);
             }
         };
-        peers.run(TENANT, rounds, failure -> {
+        peers.run(tenant, rounds, failure -> {
             if (failure != null && failure.kind() == StoreException.Kind.OVERLOADED && !deadline.hasPassed()) {
-                transport.schedule(() -> count(revision, wanted, deadlineNanos, callback), PAUSE_MILLIS);
+                transport.schedule(() -> count(tenant, revision, wanted, deadlineNanos, callback), PAUSE_MILLIS);
             } else {
                 callback.accept(most.get());
             }

@@ -7,6 +7,7 @@ import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.SequencerStats;
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.operations.Times;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.group.GroupWaits;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.repair.ReplicaDigests;
@@ -142,7 +143,7 @@ public interface Replica {
      *
      * @param callback receives the count once it is at least {@code wanted}, else at the deadline; must not block
      */
-    default void countApplied(long revision, int wanted, long deadlineNanos, IntConsumer callback) {
+    default void countApplied(Tenant tenant, long revision, int wanted, long deadlineNanos, IntConsumer callback) {
         callback.accept(0);
     }
 

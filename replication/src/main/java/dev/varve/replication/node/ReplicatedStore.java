@@ -9,6 +9,7 @@ import dev.varve.commands.SequencerStats;
 import dev.varve.commands.SystemRows;
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.shards.ShardView;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.group.AppliedQuestions;
 import dev.varve.replication.group.GroupRequests;
@@ -695,8 +696,8 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     }
 
     @Override
-    public void countApplied(long revision, int wanted, long deadlineNanos, IntConsumer callback) {
-        applied.count(revision, wanted, deadlineNanos, callback);
+    public void countApplied(Tenant tenant, long revision, int wanted, long deadlineNanos, IntConsumer callback) {
+        applied.count(tenant, revision, wanted, deadlineNanos, callback);
     }
 
     @Override

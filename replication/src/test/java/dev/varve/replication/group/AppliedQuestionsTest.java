@@ -2,6 +2,7 @@ package dev.varve.replication.group;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.rpc.Calls;
 import dev.varve.replication.transport.Peers;
 import dev.varve.replication.transport.RaftTransport;
@@ -24,12 +25,12 @@ class AppliedQuestionsTest {
             AppliedQuestions questions = new AppliedQuestions(Calls.of(transport), transport, List::of);
             long deadlineNanos = ticker.nanos() + TimeUnit.DAYS.toNanos(1);
             BlockingQueue<String> answers = new LinkedBlockingQueue<>();
-            questions.count(1, 1, deadlineNanos, count -> answers.add("open " + count));
+            questions.count(Tenant.SYSTEM, 1, 1, deadlineNanos, count -> answers.add("open " + count));
             assertThat(answers).isEmpty();
 
             questions.close();
             transport.close();
-            questions.count(1, 1, deadlineNanos, count -> answers.add("later " + count));
+            questions.count(Tenant.SYSTEM, 1, 1, deadlineNanos, count -> answers.add("later " + count));
 
             assertThat(List.of(answers.take(), answers.take())).containsExactlyInAnyOrder("open 0", "later 0");
         }
