@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.function.LongPredicate;
+import java.util.function.Predicate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -114,7 +115,9 @@ class ShardOutageTest {
     /** Repeats a request, since a busy machine may let its deadline pass before the server has found the cause. */
     private void awaitError(String node, String line) {
         List<String> errors = new ArrayList<>();
-        while (errors.size() < ATTEMPTS && errors.stream().noneMatch(ShardOutageTest::namesShard)) {
+        Predicate<String> isRight =
+                error -> namesShard(error) && (!line.startsWith("GET /v1/key") || error.contains("\"no-leader\""));
+        while (errors.size() < ATTEMPTS && errors.stream().noneMatch(isRight)) {
             errors.add(
                     line.contains(" /v1/")
                             ? call(node, line, line.startsWith("PUT") ? "v" : "")
@@ -123,7 +126,7 @@ class ShardOutageTest {
         }
         assertThat(errors)
                 .as(line + " on " + node)
-                .anyMatch(ShardOutageTest::namesShard)
+                .anyMatch(isRight)
                 .noneMatch(error -> error.contains("Exception") || error.contains("cluster has no leader"));
     }
 

@@ -26,6 +26,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.IntFunction;
+import java.util.stream.Stream;
 
 /**
  * What the task of a read can ask of the shards: the answer of one replica, and locks. Each method waits, and fails
@@ -198,7 +199,24 @@ final class ReplicaReads {
                 result.complete(locks);
             }
         });
-        return await(result, terms, LockSet::close);
+        try {
+            return await(result, terms, LockSet::close);
+        } catch (ServiceException e) {
+            throw e.kind() == ServiceException.Kind.OVERLOADED ? outageOr(e, keys, ranges) : e;
+        }
+    }
+
+    /** Locks report each setback as an overload, also that a shard has no leader. */
+    private ServiceException outageOr(ServiceException failure, List<byte[]> keys, List<KeyRange> ranges) {
+        ShardMap map = reads.shards.map();
+        return Stream.concat(
+                        keys.stream().map(map::shardWith), ranges.stream().flatMap(each -> map.shardsIn(each).stream()))
+                .map(ShardMap.Shard::id)
+                .distinct()
+                .filter(this::lacksLeader)
+                .findFirst()
+                .map(ReplicaReads::outage)
+                .orElse(failure);
     }
 
     /**
