@@ -11,6 +11,7 @@ import java.util.NavigableSet;
 import java.util.SequencedSet;
 import java.util.TreeSet;
 import java.util.function.LongPredicate;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -109,6 +110,7 @@ public final class FairBudget {
     private volatile long used;
 
     private volatile LongPredicate hasRoom = _ -> true;
+    private volatile LongSupplier lasting = () -> 0;
 
     /**
      * Creates a budget of which nothing is used.
@@ -139,6 +141,16 @@ public final class FairBudget {
      */
     public void limitBy(LongPredicate room) {
         hasRoom = room;
+    }
+
+    /**
+     * Names a part of the used amount that may be held for days. No request waits for that part: while nothing else is
+     * used, the next request may take the whole capacity beside it.
+     *
+     * @param amount is called under the lock. It must fall before the amount is released
+     */
+    public void setLasting(LongSupplier amount) {
+        lasting = amount;
     }
 
     /** Serves the requests that have waited only for the {@linkplain #limitBy outer limit}, if that has room now. */
@@ -283,6 +295,9 @@ public final class FairBudget {
 
     @GuardedBy("this")
     private boolean takeInTurn(Account account, long amount) {
+        if (used <= lasting.getAsLong()) {
+            return takeOfCapacity(account, amount, capacity + usedOfCapacity);
+        }
         return (amount <= capacity / 4 - usedOfCapacity || usedOfCapacity == 0 || hasRoom.test(amount))
                 && takeOfCapacity(account, amount, capacity);
     }

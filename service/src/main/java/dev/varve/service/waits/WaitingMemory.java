@@ -17,6 +17,7 @@ public final class WaitingMemory {
     public WaitingMemory(FairBudget requests) {
         this.requests = requests;
         this.waits = new FairBudget(requests.capacity() / 4, requests.capacity() / 12);
+        requests.setLasting(waits::used);
     }
 
     /**

@@ -46,4 +46,21 @@ class WaitingMemoryTest {
         memory.hold(ANN, 1200);
         assertThat(memory.heldBytes()).isEqualTo(1200);
     }
+
+    @Test
+    void theLargestRequestWaitsForOtherRequestsButNotForASubscriber() {
+        Tenant tenant = Tenant.ANONYMOUS;
+        long largest = requests.capacity();
+        memory.hold(tenant, 1);
+        assertThat(requests.tryTake(tenant, 10)).isTrue();
+        var _ = requests.await(tenant, largest, () -> {});
+        var _ = requests.await(tenant, largest, () -> {});
+        assertThat(requests.waiting()).isEqualTo(2);
+
+        requests.release(tenant, 10);
+        assertThat(requests.waiting()).isEqualTo(1);
+        requests.release(tenant, largest);
+        assertThat(requests.waiting()).isZero();
+        assertThat(requests.used()).isEqualTo(largest + 1);
+    }
 }
