@@ -65,6 +65,7 @@ record Layout(
                 }
             }
             job(cluster, "split?key=m");
+            cluster.administer("a", "PUT /v1/key?key=ballast", "x".repeat(100_000)); // Shard 1 is the larger one.
             job(cluster, "move?shard=2&from=a&to=d");
             cluster.administer("a", "POST /v1/shards/balancer?paused=false", "");
             return new Layout(directory, plain, disks(cluster), secret);

@@ -3,10 +3,13 @@ package dev.varve.systemtests.steps;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.protocol.ShardJob;
+import dev.varve.protocol.ShardStatus;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.systemtests.steps.Machine.Answer;
+import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Set;
 
 /** What a cluster does in several steps. {@link Layout} has the roles of the nodes. */
@@ -27,9 +30,9 @@ enum Procedure {
         // The root and the target swap their leaders. That of the target then lacks the source, and pulls pages.
         @Override
         void prepare(Trial trial) {
-            enlargeTarget(trial);
             trial.cluster.until("a leads the target", () -> trial.cluster.handOver(1, "a"));
             trial.cluster.until("b leads the root", () -> trial.cluster.handOver(0, "b"));
+            awaitSizes(trial);
         }
 
         @Override
@@ -46,7 +49,7 @@ enum Procedure {
     CANCELLED_MERGE(1) {
         @Override
         void prepare(Trial trial) {
-            enlargeTarget(trial);
+            awaitSizes(trial);
         }
 
         @Override
@@ -65,7 +68,7 @@ enum Procedure {
     DELETION_OF_RETIRED_SHARDS(0) {
         @Override
         void prepare(Trial trial) {
-            enlargeTarget(trial);
+            awaitSizes(trial);
             merge(trial);
         }
 
@@ -238,6 +241,7 @@ enum Procedure {
     };
 
     private static final String MERGE_REQUEST = "merge?shard=1&with=2";
+    private static final Duration MEASUREMENT = Duration.ofSeconds(10);
     private static final String SHORT_REST = "POST /v1/shards/balancer?rest=1";
 
     /** The group whose leader matters most. */
@@ -288,10 +292,15 @@ enum Procedure {
         var _ = trial.cluster.node("d").administer("POST /v1/shards/cancel?job=" + trial.job, "");
     }
 
-    /** The larger shard is the target, and the names of the steps depend on that. */
-    static void enlargeTarget(Trial trial) {
-        trial.cluster.administer("a", "PUT /v1/key?key=ballast", "x".repeat(100_000));
-        trial.cluster.until("all replicas have the ballast", trial.cluster::isInStep);
+    /** Waits until shard 1 is measured as the larger one. It is then the target, as the names of the steps expect. */
+    static void awaitSizes(Trial trial) {
+        var _ = Cluster.holdsWithin(MEASUREMENT, () -> {
+            List<Long> sizes = ShardStatus.parse(trial.cluster.administer("d", "GET /v1/shards", "")).shards().stream()
+                    .map(ShardStatus.Shard::dataBytes)
+                    .filter(Objects::nonNull)
+                    .toList();
+            return sizes.size() == 2 && sizes.getFirst() > sizes.getLast();
+        });
     }
 
     /** Merges the two shards, unless that has happened. */
