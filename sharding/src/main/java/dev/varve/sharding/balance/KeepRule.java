@@ -72,7 +72,8 @@ final class KeepRule {
                 () -> "A kept prefix cannot be joined now: shard " + piece.id()
                         + (piece.past().splitRests()
                                 ? " rests after a cancelled job. Wait for the end of its rest (--rest)."
-                                : " lacks a leader, or a replica lags or is missing. Run 'varve doctor'."));
+                                : " lacks a leader, or a replica lags or is missing. The merges go on when its"
+                                        + " replicas run and have caught up."));
         return false;
     }
 

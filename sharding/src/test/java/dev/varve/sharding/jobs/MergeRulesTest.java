@@ -166,6 +166,11 @@ class MergeRulesTest {
         assertThat(keepCauses()).containsExactly(Cause.REPLICA_LIMIT);
         scene.replica("b", 3).upToDate = false;
         assertThat(keepCauses()).containsExactly(Cause.NOT_READY);
+        assertThat(plan(0).obstacles())
+                .as("the doctor prints this text, so it must not refer to the doctor")
+                .filteredOn(obstacle -> obstacle.rule() == Rule.KEEP)
+                .allSatisfy(
+                        obstacle -> assertThat(obstacle.text()).endsWith("when its replicas run and have caught up."));
     }
 
     private List<Cause> keepCauses() {
