@@ -3,36 +3,26 @@ package dev.varve.systemtests;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.varve.client.ClientOptions;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SplittableRandom;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.Function;
 import java.util.stream.IntStream;
 
 /**
- * The clients of {@link GrowthStoryTest}. Writers put new keys of evenly spread octal digits, and note them in a
- * ledger. A bank moves money between accounts. The Java client repeats a write after a 503 or a lost connection; any
- * other error, such as a 507, fails the test. For one thread.
+ * The clients of {@link GrowthStoryTest} and {@link LostZoneTest}. Writers put new keys of evenly spread octal digits,
+ * and note them in a ledger. A bank moves money between accounts. For one thread.
  */
 final class StoryClients implements AutoCloseable {
-
-    static final ClientOptions PATIENT =
-            ClientOptions.defaults().withRetryFor(Duration.ofSeconds(Program.PATIENCE_SECONDS));
 
     /** They lie before, among and behind the keys of the ledger. */
     static final List<String> ACCOUNTS = List.of("-anna", "5-karl", "zoe");
@@ -56,36 +46,6 @@ final class StoryClients implements AutoCloseable {
     private final Crew writers = new Crew();
     private final Crew bank = new Crew();
     private volatile long wantedBytes;
-
-    /** Threads that repeat a write until they are stopped. */
-    private static final class Crew {
-        private final List<CompletableFuture<Void>> threads = new ArrayList<>();
-        private volatile boolean stopped;
-
-        /** @param write returns the pause after it */
-        void start(List<String> urls, int count, Function<VarveClient, Duration> write) {
-            stopped = false;
-            for (int i = 0; i < count; i++) {
-                List<String> rotated = new ArrayList<>(urls);
-                Collections.rotate(rotated, -i);
-                threads.add(CompletableFuture.runAsync(() -> work(rotated, write), Thread::startVirtualThread));
-            }
-        }
-
-        private void work(List<String> urls, Function<VarveClient, Duration> write) {
-            try (VarveClient client = VarveClient.connect(String.join(",", urls), PATIENT)) {
-                while (!stopped) {
-                    LockSupport.parkNanos(write.apply(client).toNanos());
-                }
-            }
-        }
-
-        void stop() {
-            stopped = true;
-            threads.forEach(CompletableFuture::join);
-            threads.clear();
-        }
-    }
 
     void start(List<String> urls) {
         writers.start(urls, WRITERS, this::put);
@@ -149,9 +109,8 @@ final class StoryClients implements AutoCloseable {
 
     /** Throws the failure of a client, if there was one. */
     void checkRunning() {
-        for (Crew crew : List.of(writers, bank)) {
-            crew.threads.stream().filter(CompletableFuture::isDone).forEach(CompletableFuture::join);
-        }
+        writers.checkRunning();
+        bank.checkRunning();
     }
 
     void stopWriters() {
@@ -192,7 +151,7 @@ final class StoryClients implements AutoCloseable {
     /** Lets the clients end after their present writes. */
     @Override
     public void close() {
-        writers.stopped = true;
-        bank.stopped = true;
+        writers.close();
+        bank.close();
     }
 }
