@@ -14,6 +14,7 @@ final class RootVotes {
 
     private static final int VOTERS = 5;
     private static final int VOTERS_MIN = 3;
+    private static final int ZONES_MIN = 3;
 
     private final Draft draft;
     private final Root root;
@@ -53,15 +54,23 @@ final class RootVotes {
             }
         }
         for (Host voter : voters) {
-            if (learner != null
-                    && voters.size() == VOTERS
-                    && voters.stream().allMatch(this::isCurrent)
+            if (voters.stream().allMatch(this::isCurrent)
                     && !voter.name.equals(root.leader())
-                    && learner.neighbours(voters, voter) < voter.neighbours(voters, voter)) {
+                    && crowdsZone(voter, learner)) {
                 return new Plan.Vote(Rule.ZONES, voter.name, false);
             }
         }
         return null;
+    }
+
+    /** Surplus voters stay, unless the loss of their zone would halt the root and three zones can prevent that. */
+    private boolean crowdsZone(Host voter, @Nullable Host learner) {
+        int neighbours = voter.neighbours(voters, voter);
+        if (voters.size() > VOTERS) {
+            return 2 * (neighbours + 1) >= voters.size()
+                    && draft.usable.stream().map(host -> host.zone).distinct().count() >= ZONES_MIN;
+        }
+        return learner != null && voters.size() == VOTERS && learner.neighbours(voters, voter) < neighbours;
     }
 
     private Plan.@Nullable Step drain(Host voter) {
