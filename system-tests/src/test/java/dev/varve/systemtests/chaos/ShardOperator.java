@@ -176,7 +176,7 @@ final class ShardOperator implements Runnable {
         if (drained != null) {
             stopDrain(drained, now > drainStopNanos);
             nextDrainNanos = now + random.nextLong(DRAIN_NANOS_MAX / 2, DRAIN_NANOS_MAX);
-        } else if (now > nextDrainNanos && !isCalm()) {
+        } else if (now > nextDrainNanos && !isCalm() && !awaitsDeletions(status)) {
             uncounted = any(status.nodes().stream()
                             .filter(node -> !isEmpty(node))
                             .toList())
@@ -186,6 +186,11 @@ final class ShardOperator implements Runnable {
             nextDrainNanos = now + SPLIT_NANOS_MIN; // The next node that is asked may not know of this drain yet.
             ask("PUT", "/v1/shards/drained?id=" + uncounted);
         }
+    }
+
+    /** A retired shard that gets a new replica stays a further minute, and keeps the places that splits need. */
+    private boolean awaitsDeletions(ShardStatus status) {
+        return drains.get() > 0 && status.retired().size() > RETIRED_MAX;
     }
 
     private static ShardStatus.@Nullable Node drained(ShardStatus status) {
