@@ -63,6 +63,11 @@ public final class Following {
             watch.requireNoPromotion();
             if (!move.leavesOut(Loss.Kind.WRITES) || watch.writes() == null) {
                 watch.requireEqualStreams();
+            } else if (move.mayHaveTrimmedMore()) {
+                move.allow(new Loss(
+                        Loss.Kind.TRIMMED,
+                        "Varve may have trimmed more entries of a stream than Redis. The streams cannot be compared"
+                                + " while Redis takes writes."));
             }
         } else {
             watch.begin();

@@ -21,6 +21,8 @@ public final class Promotions {
     /** The import itself is listed with the port 0. */
     private static final Pattern REPLICA = Pattern.compile("ip=([^,]+),port=([1-9][0-9]*),");
 
+    private static final Pattern LOOPBACK = Pattern.compile("(::ffff:)?127\\.[0-9.]+|::1|localhost");
+
     private static final int REPLICAS_MAX = 100;
 
     private final RedisSource.Connector connector;
@@ -42,13 +44,18 @@ public final class Promotions {
         master.fields().forEach((name, value) -> {
             Matcher words = REPLICA.matcher(value);
             RedisAddress replica = name.matches("slave[0-9]+") && words.lookingAt()
-                    ? master.address().at(words.group(1), words.group(2))
+                    ? master.address().at(host(words.group(1), master), words.group(2))
                     : null;
             if (replica != null) {
                 listed.add(replica.withDatabase(0));
             }
         });
         return listed;
+    }
+
+    /** A loopback address means the master's machine. The password must not go to this one instead. */
+    private static String host(String listed, RedisInfo master) {
+        return LOOPBACK.matcher(listed).matches() ? master.address().host() : listed;
     }
 
     /**
