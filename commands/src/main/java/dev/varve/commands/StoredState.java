@@ -3,6 +3,7 @@ package dev.varve.commands;
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.events.EventSetting;
+import dev.varve.commands.operations.NodeLimits;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.quotas.NodeQuotas;
 import dev.varve.commands.quotas.QuotaMeters;
@@ -73,7 +74,7 @@ public final class StoredState implements StateReader {
         this.random = new SharedRandom(() ->
                 store.state().environment().random().nextLong() ^ store.state().visibleRevision());
         this.notes = new NoteReader(store);
-        this.limits = ValueLimits.of(store.options());
+        this.limits = NodeLimits.of(store).own();
         this.users = users;
         this.overdue = overdue;
         this.counts = new StoredCounts(store);

@@ -77,7 +77,7 @@ final class ClientPorts {
         this.environment = environment;
         this.pool = pool;
         this.scripts = scripts;
-        SizeLimits limits = SizeLimits.of(options.store());
+        SizeLimits limits = SizeLimits.of(options.store(), options.valueLimits());
         NetworkContext network = new NetworkContext(
                 options.timeouts(),
                 new RequestMemory(options.requestMemoryBytes(), HttpListener.bodyBytesMax(limits)),

@@ -2,6 +2,7 @@ package dev.varve.server;
 
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import dev.varve.commands.Consistency;
+import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Secret;
 import dev.varve.commands.users.User;
 import dev.varve.storage.StoreOptions;
@@ -29,6 +30,7 @@ import org.jspecify.annotations.Nullable;
  *     Null for the name that was chosen when the store was created
  * @param cluster the settings of the cluster; null for a single server
  * @param store the options of the store
+ * @param maxStringBytes the longest string. Default: 512 MiB, or the store's limit for values if that was changed
  * @param timeouts the timeouts
  * @param requestMemoryBytes the maximum memory for all requests and large answers together. Requests that do not fit
  *     stay unread in their sockets. A quarter is reserved for small requests. There must be room for one request of the
@@ -67,6 +69,7 @@ public record ServerOptions(
         @Nullable String nodeId,
         @Nullable ClusterSettings cluster,
         StoreOptions store,
+        int maxStringBytes,
         Timeouts timeouts,
         long requestMemoryBytes,
         int maxConnections,
@@ -82,6 +85,14 @@ public record ServerOptions(
         int minLevel,
         String zone,
         boolean readsByLease) {
+
+    /** The longest string that any options allow. */
+    public static final int STRING_BYTES_BOUND = 2047 << 20;
+
+    private static final int STRING_BYTES = 512 << 20;
+
+    /** An edited string stays one value up to this size, and then gets chunks. */
+    private static final int PLAIN_STRING_BYTES = 64 << 10;
 
     private static final int THREADS_MAX = 1024;
     private static final long REQUEST_MEMORY_BYTES_MIN = 32L << 20;
@@ -133,6 +144,13 @@ public record ServerOptions(
         bounds("readThreads", readThreads, 1, THREADS_MAX);
         bounds("maxQueuedReads", maxQueuedReads, 1, 1_000_000);
         bounds("requestMemoryBytes", requestMemoryBytes, largestBodyBytes(store), 1L << 40);
+        bounds("--max-string-bytes", maxStringBytes, 1, STRING_BYTES_BOUND);
+        if (maxStringBytes > store.maxValueBytes() && store.maxValueBytes() < PLAIN_STRING_BYTES) {
+            throw new IllegalArgumentException(
+                    "--max-string-bytes can exceed --max-value-bytes only if that is at least"
+                            + " 64KiB, but it is " + store.maxValueBytes() + ". Raise --max-value-bytes, or leave out"
+                            + " --max-string-bytes");
+        }
         if (!zone.matches("[A-Za-z0-9._-]{0,253}")) {
             throw new IllegalArgumentException("--zone must have at most 253 letters, digits, '-', '_' or '.'");
         }
@@ -197,6 +215,10 @@ public record ServerOptions(
         return Math.max(store.maxValueBytes(), 2L * store.maxBatchBytes());
     }
 
+    ValueLimits valueLimits() {
+        return new ValueLimits(store.maxValueBytes(), ValueLimits.of(store).writeBytesMax(), maxStringBytes);
+    }
+
     /** Returns the consistency of a read that names none. Only from its level on do all voters keep a lease safe. */
     Consistency readsAt(int level) {
         return readsByLease && level >= ClusterLevel.VERSION_0_5 ? Consistency.LEASE : Consistency.LINEARIZABLE;
@@ -221,6 +243,7 @@ public record ServerOptions(
         private @Nullable String nodeId;
         private @Nullable ClusterSettings cluster;
         private StoreOptions store = StoreOptions.defaults();
+        private int maxStringBytes;
         private Timeouts timeouts = Timeouts.defaults();
         private long requestMemoryBytes;
         private int maxConnections = 10_000;
@@ -293,6 +316,12 @@ public record ServerOptions(
         @CanIgnoreReturnValue
         public Builder store(StoreOptions options) {
             store = options;
+            return this;
+        }
+
+        @CanIgnoreReturnValue
+        public Builder maxStringBytes(int bytes) {
+            maxStringBytes = bytes;
             return this;
         }
 
@@ -396,6 +425,9 @@ public record ServerOptions(
                     : Math.max(
                             Math.max(REQUEST_MEMORY_BYTES_MIN, largestBodyBytes(store)),
                             Runtime.getRuntime().maxMemory() / 8);
+            boolean hasUsualValues =
+                    store.maxValueBytes() == StoreOptions.defaults().maxValueBytes();
+            int usualStringBytes = hasUsualValues ? STRING_BYTES : store.maxValueBytes();
             return new ServerOptions(
                     data,
                     httpHost,
@@ -408,6 +440,7 @@ public record ServerOptions(
                     nodeId,
                     cluster,
                     store,
+                    maxStringBytes != 0 ? maxStringBytes : usualStringBytes,
                     timeouts,
                     memory,
                     maxConnections,

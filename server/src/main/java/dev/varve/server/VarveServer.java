@@ -129,7 +129,8 @@ public final class VarveServer implements AutoCloseable {
         CertificateWatch certificates = new CertificateWatch(options, environment.wallClock());
         Scripts redis = scripts(options, environment);
         Journal journal = new Journal(environment, options.data(), options.nodeId());
-        NodeProfile profile = new NodeProfile(options.maxLevel(), certificates::inUse, redis, journal.events());
+        NodeProfile profile = new NodeProfile(
+                options.maxLevel(), certificates::inUse, redis, journal.events(), options.valueLimits());
         ClusterOptions cluster = StartupChecks.cluster(options, certificates.node(), profile);
         ExecutorService reads = readThreads(options.readThreads() + ThreadShare.RESERVE_THREADS);
         ThreadShare share = new ThreadShare(options.readThreads());

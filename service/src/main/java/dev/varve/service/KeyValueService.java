@@ -56,7 +56,7 @@ public final class KeyValueService {
         this.shards = Shards.of(served);
         this.pool = reads.pool;
         this.homes = new Homes(shards);
-        this.limits = SizeLimits.of(served.replica().store().options());
+        this.limits = SizeLimits.of(served.replica().store());
         this.counts = new ShardedCount(reads);
     }
 

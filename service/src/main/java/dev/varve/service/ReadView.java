@@ -10,6 +10,7 @@ import dev.varve.commands.collections.StoredRows;
 import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.NodeLimits;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.ScanLimit;
 import dev.varve.commands.operations.SharedObjects;
@@ -486,7 +487,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     @Override
     public ValueLimits limits() {
-        return ValueLimits.of(reading.store.options());
+        return NodeLimits.of(reading.store).own();
     }
 
     @Override

@@ -1,6 +1,9 @@
 package dev.varve.service;
 
 import dev.varve.commands.Command;
+import dev.varve.commands.operations.NodeLimits;
+import dev.varve.commands.operations.ValueLimits;
+import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 
 /**
@@ -9,8 +12,9 @@ import dev.varve.storage.StoreOptions;
  * @param keyBytesMax longest key
  * @param valueBytesMax longest value
  * @param writeBytesMax largest write: keys, values, and {@link #CHANGE_BYTES} for each change
+ * @param stringBytesMax longest string. Only a string in chunks can be longer than one value
  */
-public record SizeLimits(int keyBytesMax, int valueBytesMax, int writeBytesMax) {
+public record SizeLimits(int keyBytesMax, int valueBytesMax, int writeBytesMax, int stringBytesMax) {
 
     /** What each change counts besides its key and its value. */
     public static final int CHANGE_BYTES = StoreOptions.CHANGE_BYTES;
@@ -20,9 +24,15 @@ public record SizeLimits(int keyBytesMax, int valueBytesMax, int writeBytesMax) 
 
     private static final int KEY_BYTES_BOUND = 65_535;
 
-    /** The limits of a store with these options. */
-    public static SizeLimits of(StoreOptions options) {
-        return new SizeLimits(options.maxKeyBytes(), options.maxValueBytes(), options.maxBatchBytes());
+    /** The limits of the node that has a store. */
+    public static SizeLimits of(Store store) {
+        return of(store.options(), NodeLimits.of(store).own());
+    }
+
+    /** The limits of a node with these options. */
+    public static SizeLimits of(StoreOptions options, ValueLimits values) {
+        return new SizeLimits(
+                options.maxKeyBytes(), values.valueBytesMax(), options.maxBatchBytes(), values.stringBytesMax());
     }
 
     /**

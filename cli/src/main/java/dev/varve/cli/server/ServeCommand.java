@@ -262,10 +262,18 @@ public final class ServeCommand implements Callable<Integer> {
     @Option(
             names = "--max-value-bytes",
             paramLabel = "SIZE",
-            defaultValue = "8MiB",
             converter = Sizes.class,
-            description = "Largest value, up to 64 MiB. Default: ${DEFAULT-VALUE}.")
-    private long maxValue;
+            description = "Largest value, up to 64 MiB. Default: 8MiB.")
+    private @Nullable Long maxValue;
+
+    @Option(
+            names = "--max-string-bytes",
+            paramLabel = "SIZE",
+            converter = Sizes.class,
+            description =
+                    "Longest string or bitmap, up to 2047 MiB. Long strings are stored in chunks. Default: 512MiB,"
+                            + " or --max-value-bytes if that is given.")
+    private @Nullable Long maxString;
 
     @Option(
             names = "--max-batch-bytes",
@@ -432,7 +440,6 @@ public final class ServeCommand implements Callable<Integer> {
         try {
             StoreOptions store = StoreOptions.defaults()
                     .withMaxKeyBytes(bytes("--max-key-bytes", maxKey, KEY_BYTES_BOUND))
-                    .withMaxValueBytes(bytes("--max-value-bytes", maxValue, StoreOptions.VALUE_BYTES_BOUND))
                     .withMaxBatchBytes(bytes("--max-batch-bytes", maxBatch, StoreOptions.VALUE_BYTES_BOUND))
                     .withCompression(compression)
                     .withLogRetentionBytes(logRetentionOfStore())
@@ -462,6 +469,13 @@ public final class ServeCommand implements Callable<Integer> {
                     .firstAdministrator(firstAdmin == null ? null : FirstAdminFile.read(firstAdmin, data))
                     .closedWithoutUsers(firstAdmin != null)
                     .warmUp(Boolean.getBoolean("varve.warm-up"));
+            if (maxValue != null) {
+                store = store.withMaxValueBytes(bytes("--max-value-bytes", maxValue, StoreOptions.VALUE_BYTES_BOUND));
+                builder.maxStringBytes(store.maxValueBytes());
+            }
+            if (maxString != null) {
+                builder.maxStringBytes(bytes("--max-string-bytes", maxString, ServerOptions.STRING_BYTES_BOUND));
+            }
             store = memory == null ? fitMachine(store, builder) : divideMemory(memory, store, builder);
             return builder.store(store).build();
         } catch (IllegalArgumentException | StoreException e) {
@@ -539,7 +553,7 @@ public final class ServeCommand implements Callable<Integer> {
                     + ", twice the largest request. Increase it, or lower --max-value-bytes and --max-batch-bytes.");
         }
         long heap = Runtime.getRuntime().maxMemory();
-        long leastHeap = Math.max(LEAST_HEAP_BYTES, LEAST_HEAP_WRITES * Math.max(maxValue, maxBatch));
+        long leastHeap = Math.max(LEAST_HEAP_BYTES, LEAST_HEAP_WRITES * Math.max(store.maxValueBytes(), maxBatch));
         if (heap > Math.max(bytes / 2, leastHeap + (leastHeap >> 4))) { // The JVM rounds the heap up.
             console.say("--memory is " + Sizes.show(bytes) + ", but the heap of this JVM can grow to "
                     + Sizes.show(heap) + ". Set -Xmx" + (Math.max(bytes * 3 / 8, leastHeap) >> 20)

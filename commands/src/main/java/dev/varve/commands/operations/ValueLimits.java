@@ -9,8 +9,14 @@ import dev.varve.storage.StoreOptions;
  * @param valueBytesMax the maximum size of one value
  * @param writeBytesMax the maximum size of all values that a write reads. The same limit holds for the values that it
  *     stores, and for those that it returns
+ * @param stringBytesMax the maximum length of a string. Only a string in chunks can be longer than one value
  */
-public record ValueLimits(int valueBytesMax, int writeBytesMax) {
+public record ValueLimits(int valueBytesMax, int writeBytesMax, int stringBytesMax) {
+
+    /** Creates limits under which a string is one value. */
+    public ValueLimits(int valueBytesMax, int writeBytesMax) {
+        this(valueBytesMax, writeBytesMax, valueBytesMax);
+    }
 
     /** Returns the limits of a store with these options. */
     public static ValueLimits of(StoreOptions options) {

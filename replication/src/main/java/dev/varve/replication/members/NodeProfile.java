@@ -1,10 +1,14 @@
 package dev.varve.replication.members;
 
 import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.NodeLimits;
+import dev.varve.commands.operations.ValueLimits;
+import dev.varve.storage.Store;
 import dev.varve.storage.format.ClusterLevel;
 import java.time.Instant;
 import java.util.List;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What the operator has given a node, and what the node therefore reports in its status.
@@ -14,12 +18,14 @@ import java.util.function.Supplier;
  * @param certificates returns the certificates in use, which change when they are renewed; called on any thread
  * @param decoder reads the operations of higher modules that other nodes forward
  * @param observer learns of elections and of deletes of ranges
+ * @param limits the limits for values; null for those of the store's options
  */
 public record NodeProfile(
         int maxLevel,
         Supplier<List<Certificate>> certificates,
         EncodedOperation.Decoder decoder,
-        NodeObserver observer) {
+        NodeObserver observer,
+        @Nullable ValueLimits limits) {
 
     /** No limit of the level, and no certificate. */
     public static final NodeProfile DEFAULT =
@@ -39,7 +45,14 @@ public record NodeProfile(
 
     /** Creates a profile without an observer. */
     public NodeProfile(int maxLevel, Supplier<List<Certificate>> certificates, EncodedOperation.Decoder decoder) {
-        this(maxLevel, certificates, decoder, NodeObserver.NONE);
+        this(maxLevel, certificates, decoder, NodeObserver.NONE, null);
+    }
+
+    /** Gives the limits for values to the node that has just opened its first store. */
+    public void defineLimits(Store store) {
+        if (limits != null) {
+            NodeLimits.of(store).define(limits);
+        }
     }
 
     /** Returns whether {@link #maxLevel} forbids a level that this version can read. */

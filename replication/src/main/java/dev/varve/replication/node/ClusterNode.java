@@ -182,6 +182,7 @@ public final class ClusterNode implements ServedStore {
                         + store.state().shard()
                         + ": give the directory of the node with --data, which has the directory 'shards'");
             }
+            options.profile().defineLimits(store);
             users = new Users(store.state(), store.state().log().clock()::micros, coldReads);
             transport = listen(store, security).child();
         } catch (IOException | RuntimeException | Error e) {

@@ -57,6 +57,7 @@ public final class StandaloneStore implements ServedStore, Replica {
         this.profile = profile;
         this.environment = store.state().environment();
         this.node = node;
+        profile.defineLimits(store);
         this.sequencer = new LocalSequencer(store, coldReads, profile.maxLevel());
         sequencer.sequencer().onRangeDelete(profile.observer()::deleted);
         sequencer.sequencer().raiseLevelBy((level, callback) -> requireLevel(level, 0, callback));

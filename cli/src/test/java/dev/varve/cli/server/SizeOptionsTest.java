@@ -1,0 +1,44 @@
+package dev.varve.cli.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.varve.cli.Console;
+import dev.varve.cli.Usage;
+import dev.varve.server.ServerOptions;
+import dev.varve.storage.io.Ticker;
+import java.io.InputStream;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class SizeOptionsTest {
+
+    private static final int MIB = 1 << 20;
+
+    private static ServerOptions options(String... arguments) {
+        Console console =
+                new Console(InputStream.nullInputStream(), System.out, System.err, false, Map.of(), Ticker.system());
+        return PlannedServer.of(console, List.of(arguments)).options();
+    }
+
+    @Test
+    void aGivenLimitForValuesAlsoBoundsStringsUnlessTheyHaveTheirOwn() {
+        assertThat(options().maxStringBytes()).isEqualTo(512 * MIB);
+        assertThat(options("--max-value-bytes=8MiB").maxStringBytes()).isEqualTo(8 * MIB);
+        assertThat(options("--max-value-bytes=100").maxStringBytes()).isEqualTo(100);
+        assertThat(options("--max-value-bytes=64KiB", "--max-string-bytes=2047MiB")
+                        .maxStringBytes())
+                .isEqualTo(2047 * MIB);
+    }
+
+    @Test
+    void aLimitForStringsThatCannotWorkIsRefused() {
+        assertThatThrownBy(() -> options("--max-string-bytes=2GiB"))
+                .isInstanceOf(Usage.class)
+                .hasMessageContaining("--max-string-bytes is");
+        assertThatThrownBy(() -> options("--max-value-bytes=63KiB", "--max-string-bytes=1MiB"))
+                .isInstanceOf(Usage.class)
+                .hasMessageContaining("Raise --max-value-bytes");
+    }
+}

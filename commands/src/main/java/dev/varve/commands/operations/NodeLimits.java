@@ -1,0 +1,30 @@
+package dev.varve.commands.operations;
+
+import dev.varve.storage.Store;
+
+/** The limits for values that all stores of a node share. At first they follow the store's options. Thread-safe. */
+public final class NodeLimits {
+
+    private volatile ValueLimits own;
+
+    private NodeLimits(ValueLimits ofStore) {
+        this.own = ofStore;
+    }
+
+    /** Returns the object of the node that has a store. */
+    public static NodeLimits of(Store store) {
+        return store.state()
+                .resources()
+                .shared(NodeLimits.class, () -> new NodeLimits(ValueLimits.of(store.options())));
+    }
+
+    /** Takes the limits of a server, before it serves requests. */
+    public void define(ValueLimits limits) {
+        own = limits;
+    }
+
+    /** Returns the limits of this node. */
+    public ValueLimits own() {
+        return own;
+    }
+}
