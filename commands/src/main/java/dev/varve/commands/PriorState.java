@@ -486,13 +486,10 @@ final class PriorState extends RunMemory {
     void count(Key key, boolean keeps) {
         if (keeps && !key.counted) {
             key.counted = true;
-            readBytes += key.length;
             if (claims != null && !keys.containsKey(key) && keptKeys.put(key, key) == null) {
                 keptKeyBytes += USED_KEY_BYTES + key.key.length;
             }
-            check("read", readBytes);
-            spend(0, key.length);
-            hold(readBytes);
+            countRead(key.length);
         }
     }
 

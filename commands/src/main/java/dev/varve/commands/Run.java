@@ -1,7 +1,10 @@
 package dev.varve.commands;
 
 import dev.varve.commands.PriorState.Need;
+import dev.varve.commands.collections.Head;
+import dev.varve.commands.collections.KeyRows;
 import dev.varve.commands.events.EventSetting;
+import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.WrongType;
@@ -210,7 +213,7 @@ final class Run {
             case Condition.Absent _ -> !key.exists;
             case Condition.ValueIs is -> {
                 if (key.exists && key.isHead) {
-                    throw WrongType.of(key.key, prior.head(key).type());
+                    yield chunks(key).matches(is.value());
                 }
                 yield key.exists && Arrays.equals(is.value(), prior.value(key, is.value().length, false));
             }
@@ -221,6 +224,16 @@ final class Run {
                 yield key.exists && key.committedRevision() == is.revision();
             }
         };
+    }
+
+    /** Opens the string of a key that has a head. */
+    private ChunkedString chunks(PriorState.Key key) {
+        Head head = prior.head(key);
+        if (!head.isChunked()) {
+            throw WrongType.of(key.key, head.type());
+        }
+        return new ChunkedString(
+                KeyRows.open(key.key, head, prior.rows(key), state.thresholds(), prior, KeyRows.Owner.READER));
     }
 
     /**

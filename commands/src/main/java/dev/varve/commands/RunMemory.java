@@ -63,6 +63,14 @@ abstract class RunMemory extends RunBudget {
         }
     }
 
+    /** Counts bytes that the run reads and keeps. */
+    void countRead(long bytes) {
+        readBytes += bytes;
+        check("read", readBytes);
+        spend(0, bytes);
+        hold(readBytes);
+    }
+
     /** Ends a run whose events exceed a batch, unless it {@link #grows}. No script may go on without its event. */
     void checkEvents(long bytes) {
         if (bytes > state.limits().writeBytesMax() && !grows()) {

@@ -11,6 +11,7 @@ import dev.varve.commands.collections.KeyRows;
 import dev.varve.commands.collections.RowChanges;
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.events.KeyEvent;
+import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.StoredValue;
@@ -119,7 +120,7 @@ final class WriteView extends LimitedView {
             boolean existed, long formerMicros, @Nullable StoredValue now) {
 
         long stringBytes() {
-            return now != null && now.isString() ? now.length() : 0;
+            return now != null && now.isPlain() ? now.length() : 0;
         }
     }
 
@@ -142,6 +143,12 @@ final class WriteView extends LimitedView {
 
         /** The part of {@link #openedBytes} that this collection takes. */
         long objectBytes;
+
+        /** The bytes of a chunked string, if an operation has needed them since its last change. */
+        byte @Nullable [] assembled;
+
+        /** The size with which these count as read. */
+        int assembledBytes;
 
         Opened(PriorState.Key key) {
             this.name = new HeldKey(key.key);
@@ -167,6 +174,7 @@ final class WriteView extends LimitedView {
             if (isReplaced) {
                 throw new IllegalStateException("an operation changes a collection that it has replaced");
             }
+            assembled = null;
             if (!isChanged) {
                 require(Right.Kind.WRITE, name.key);
                 long deadline = prior.key(name.key, Need.VERSION).deadlineMicros;
@@ -194,6 +202,18 @@ final class WriteView extends LimitedView {
             }
             count();
             checkSize();
+        }
+
+        /** Returns a chunked string as one array. Like a plain string, it counts once against the limits. */
+        byte[] assemble() {
+            if (assembled == null) {
+                ChunkedString string = new ChunkedString(rows);
+                ChunkedString.requireWithin(limits(), string.length());
+                prior.countRead(string.length() - assembledBytes);
+                assembledBytes = string.length();
+                assembled = string.read(0, string.length());
+            }
+            return assembled;
         }
 
         void count() {
@@ -225,7 +245,9 @@ final class WriteView extends LimitedView {
     @Override
     public @Nullable StoredValue get(byte[] key, int lengthMax) {
         StoredValue value = lookUp(key, lengthMax);
-        if (value == null || !value.isDraft()) {
+        if (value != null && value.isChunked() && value.length() <= lengthMax) {
+            return new StoredValue(open(key).assemble(), value.deadlineMicros());
+        } else if (value == null || !value.isDraft()) {
             return value;
         }
         prior.spend(0, value.length());
@@ -246,7 +268,7 @@ final class WriteView extends LimitedView {
         if (name != null && change != null) {
             prior.spend(1, 0);
             StoredValue now = now(name, change);
-            return now == null || !now.isString() || now.length() <= lengthMax
+            return now == null || !now.isPlain() || now.length() <= lengthMax
                     ? now
                     : StoredValue.withoutBytes(now.length(), now.deadlineMicros());
         }
@@ -257,7 +279,7 @@ final class WriteView extends LimitedView {
         if (!found.exists) {
             return null;
         } else if (found.isHead) {
-            return StoredValue.withoutBytes(prior.head(found).type(), found.deadlineMicros);
+            return prior.head(found).value(found.deadlineMicros);
         }
         byte[] value = lengthMax < 0 ? null : prior.value(found, lengthMax, true);
         if (value != null) {
@@ -271,7 +293,11 @@ final class WriteView extends LimitedView {
     /** Returns what a changed key holds. A collection that has lost its last row does not exist. */
     private @Nullable StoredValue now(HeldKey name, Change change) {
         StoredValue now = change.now;
-        return now == null || now.isString() || collection(name).rows.exists() ? now : null;
+        if (now != null && now.isChunked()) {
+            return StoredValue.ofRows(
+                    KeyType.STRING, ChunkedString.length(collection(name).rows.fields()), now.deadlineMicros());
+        }
+        return now == null || now.isPlain() || collection(name).rows.exists() ? now : null;
     }
 
     private boolean isInDeletedRange(byte[] key) {
@@ -299,9 +325,30 @@ final class WriteView extends LimitedView {
     }
 
     @Override
-    public void edit(byte[] key, int lengthMin, Consumer<byte[]> editor) {
+    public void write(byte[] key, int offset, byte[] bytes) {
         StoredValue present = Objects.requireNonNullElse(borrow(key), EMPTY);
-        int length = Math.max(present.length(), lengthMin);
+        int length = Math.max(present.length(), offset + bytes.length);
+        if (present.isChunked()) {
+            new ChunkedString(open(key).rows).write(offset, bytes);
+        } else if (needsChunks(key, length)) {
+            ChunkedString string = new ChunkedString(create(key, KeyType.STRING, present.deadlineMicros()));
+            string.write(0, present.bytes(), 0, present.length());
+            string.write(offset, bytes);
+        } else {
+            System.arraycopy(bytes, 0, draft(key, present, length), offset, bytes.length);
+        }
+    }
+
+    /** Only a string that cannot stay plain may raise the level. */
+    private boolean needsChunks(byte[] key, int length) {
+        return length > limits().valueBytesMax()
+                || (length > state.thresholds().plainBytesMax()
+                        && key.length <= RowKeys.KEY_BYTES_MAX
+                        && state.level() >= ClusterLevel.VERSION_0_5);
+    }
+
+    /** Gives a plain string a new length, and returns the array in which it can be changed. */
+    private byte[] draft(byte[] key, StoredValue present, int length) {
         byte[] bytes = present.bytes();
         if (!present.isDraft() || length > bytes.length) {
             prior.spend(0, length); // For the log.
@@ -310,7 +357,13 @@ final class WriteView extends LimitedView {
             bytes = copy(bytes, Math.max(length, room));
         }
         replace(new HeldKey(key), StoredValue.draft(bytes, length, present.deadlineMicros()));
-        editor.accept(bytes);
+        return bytes;
+    }
+
+    @Override
+    public @Nullable ChunkedString chunks(byte[] key) {
+        StoredValue found = find(key);
+        return found != null && found.isChunked() ? new ChunkedString(open(key).rows) : null;
     }
 
     @Override
@@ -380,7 +433,7 @@ final class WriteView extends LimitedView {
     /** A deadline that is kept stays as it is: with its row, or without one if a program has set it. */
     private boolean isIndexed(StoredValue now, Change change) {
         long deadline = now.deadlineMicros();
-        return indexesDeadlines && now.isString() && deadline != 0 && deadline != change.formerMicros;
+        return indexesDeadlines && now.isPlain() && deadline != 0 && deadline != change.formerMicros;
     }
 
     private boolean hasPassed(long deadlineMicros, long presentMicros) {
@@ -392,7 +445,7 @@ final class WriteView extends LimitedView {
         StoredValue present = Objects.requireNonNull(find(key), "the key does not exist");
         if (hasPassed(deadlineMicros, present.deadlineMicros())) {
             delete(key);
-        } else if (present.isString()) {
+        } else if (present.isPlain()) {
             StoredValue string = Objects.requireNonNull(borrow(key));
             prior.spend(0, string.isDraft() ? 0 : string.length());
             replace(new HeldKey(key), string.withDeadline(deadlineMicros));
@@ -408,9 +461,9 @@ final class WriteView extends LimitedView {
 
     @Override
     public void copyKey(byte[] from, byte[] to) {
-        StoredValue source = Objects.requireNonNull(get(from), "the key does not exist");
-        if (source.isString()) {
-            put(to, source.bytes(), source.deadlineMicros());
+        StoredValue source = Objects.requireNonNull(borrow(from), "the key does not exist");
+        if (source.isPlain()) {
+            put(to, Objects.requireNonNull(get(from)).bytes(), source.deadlineMicros());
             return;
         }
         Rows rows = open(from).rows;
@@ -418,7 +471,7 @@ final class WriteView extends LimitedView {
         Rows copy = create(to, source.type());
         copy.setFields(rows.fields());
         rows.forEach(row -> {
-            copy.add(row.suffix(), row.value());
+            copy.add(row.suffix(), source.isChunked() ? row.value().clone() : row.value()); // Edits modify chunks.
             return true;
         });
         setDeadline(to, source.deadlineMicros());
@@ -515,16 +568,22 @@ final class WriteView extends LimitedView {
 
     @Override
     public Rows create(byte[] key, KeyType type) {
-        if (type == KeyType.STRING) {
-            throw new IllegalArgumentException("a string has no rows");
-        } else if (key.length > RowKeys.KEY_BYTES_MAX) {
+        return create(key, type, 0);
+    }
+
+    /** @param deadlineMicros 0, or the present deadline of the key */
+    private Rows create(byte[] key, KeyType type, long deadlineMicros) {
+        if (key.length > RowKeys.KEY_BYTES_MAX) {
             throw new StoreException(
                     StoreException.Kind.TOO_LARGE,
-                    "the key of a " + type.text() + " has " + key.length + " bytes, the limit is "
-                            + RowKeys.KEY_BYTES_MAX);
+                    "the key of a " + (type == KeyType.STRING ? "chunked " : "") + type.text() + " has " + key.length
+                            + " bytes, the limit is " + RowKeys.KEY_BYTES_MAX);
+        } else if (type == KeyType.STRING) {
+            require(Right.Kind.WRITE, key); // A reader must not raise the level.
+            requireLevel(ClusterLevel.VERSION_0_5, "a string above --max-value-bytes");
         }
         HeldKey name = new HeldKey(key);
-        replace(name, StoredValue.withoutBytes(type, 0));
+        replace(name, StoredValue.withoutBytes(type, deadlineMicros));
         Opened collection = new Opened(name, type);
         opened().put(name, collection);
         collection.afterChange();
@@ -772,7 +831,7 @@ final class WriteView extends LimitedView {
         boolean removes = deadRows != null;
         for (Map.Entry<HeldKey, Change> change : changes.entrySet()) {
             StoredValue now = now(change.getKey(), change.getValue());
-            KeyRows rows = now == null || now.isString() ? null : collection(change.getKey()).rows;
+            KeyRows rows = now == null || now.isPlain() ? null : collection(change.getKey()).rows;
             if (now != null && (rows == null || rows.hasGrown())) {
                 return false;
             }
@@ -806,14 +865,14 @@ final class WriteView extends LimitedView {
         byte[] key = name.key;
         StoredValue now = now(name, change);
         long deadline = now == null ? 0 : now.deadlineMicros();
-        RowChanges rows = change.now == null || change.now.isString()
+        RowChanges rows = change.now == null || change.now.isPlain()
                 ? null
                 : collection(name).rows.addRowsTo(batch);
         if (now == null && !change.existed) {
             return;
         } else if (now == null) {
             batch.delete(key);
-        } else if (!now.isString()) {
+        } else if (!now.isPlain()) {
             CollectionChanges.of(batch).putHead(key, collection(name).rows.head(), deadline);
             if (rows != null) {
                 changedRows = changedRows.isEmpty() ? new HashMap<>(4) : changedRows;
@@ -828,7 +887,7 @@ final class WriteView extends LimitedView {
         } else {
             batch.put(key, now.finished().bytes(), deadline);
         }
-        long dueMicros = now == null || now.isString() ? 0 : addRowForFields(collection(name), deadline);
+        long dueMicros = now == null || now.isPlain() ? 0 : addRowForFields(collection(name), deadline);
         deadlines.move(key, change.formerMicros == dueMicros ? 0 : change.formerMicros, deadline);
     }
 

@@ -11,14 +11,15 @@ import dev.varve.commands.operations.Rows;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
 
-/** Reads and changes the collections of two keys as a seed chooses. The result's value is all that it has seen. */
+/** Reads and changes the rows of two keys as a seed chooses. The result's value is all that it has seen. */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
 record RandomSteps(long seed, byte[] first, byte[] second) implements Operation {
 
     /** A few steps reach both forms, values outside the head, and range tombstones. */
-    static final Thresholds TINY = new Thresholds(4, 44, 3, 2, Integer.MAX_VALUE, 1 << 20, 2);
+    static final Thresholds TINY = new Thresholds(4, 44, 3, 2, Integer.MAX_VALUE, 1 << 20, 2, 4, 4);
 
     private static final int SUFFIXES = 12;
 
@@ -33,6 +34,10 @@ record RandomSteps(long seed, byte[] first, byte[] second) implements Operation 
         List<Object> seen = new ArrayList<>();
         for (int steps = 1 + random.nextInt(8); steps > 0; steps--) {
             byte[] key = random.nextInt(5) == 0 ? second : first;
+            if (random.nextInt(30) < (view.type(key) == KeyType.STRING ? 27 : 1)) {
+                seen.add(editString(view, key, random));
+                continue;
+            }
             Rows rows = view.rows(key);
             seen.add(view.type(key));
             if (rows == null || random.nextInt(40) == 0) {
@@ -49,6 +54,21 @@ record RandomSteps(long seed, byte[] first, byte[] second) implements Operation 
             }
         }
         return new Result(null, 0, seen.toString().getBytes(ISO_8859_1));
+    }
+
+    /** Many bytes are zeros, so that chunks also shrink and vanish. */
+    private static String editString(KeyView view, byte[] key, Random random) {
+        if (view.type(key) != KeyType.STRING || random.nextInt(20) == 0) {
+            var _ = view.createChunked(key);
+        }
+        byte[] bytes = new byte[random.nextInt(10)];
+        for (int i = 0; i < bytes.length; i++) {
+            bytes[i] = (byte) Math.max(0, random.nextInt(-3, 4));
+        }
+        view.write(key, random.nextInt(random.nextInt(10) == 0 ? 90 : 12), bytes);
+        return random.nextBoolean()
+                ? ""
+                : Arrays.toString(Objects.requireNonNull(view.get(key)).bytes());
     }
 
     private static Object step(Rows rows, Random random) {

@@ -405,7 +405,9 @@ final class SequencerModel {
         }
 
         private void store(byte[] key, Rows rows, long deadline) {
-            if (rows.count() == 0 && rows.type() != KeyType.STREAM) {
+            if (rows.type() == KeyType.STRING) {
+                put(key, new byte[0], deadline);
+            } else if (rows.count() == 0 && rows.type() != KeyType.STREAM) {
                 delete(key);
             } else {
                 keys.put(key[0], new Stored(rows.type(), ModelRows.text(rows), revision, deadline));

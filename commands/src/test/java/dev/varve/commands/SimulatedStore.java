@@ -44,7 +44,7 @@ final class SimulatedStore implements StateReader, StoredKeys {
     static final String FORBIDDEN = "/secret";
 
     private static final long FIRST_MICROS = 1_000_000_000;
-    private static final Thresholds TINY = new Thresholds(4, 256, 16, 8, 4096, 1024, 4);
+    private static final Thresholds TINY = new Thresholds(4, 256, 16, 8, 4096, 1024, 4, 4, 4);
 
     final NavigableMap<byte[], Stored> values = new TreeMap<>(Arrays::compareUnsigned);
     final NavigableMap<byte[], Stored> rows = new TreeMap<>(Arrays::compareUnsigned);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.commands.SequencerModel.Stored;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
+import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.storage.KeyRange;
@@ -35,6 +36,7 @@ record StoredContents(Map<Byte, Stored> keys, long strayRows) {
                     assertThat(rows.count()).isEqualTo(expected.count());
                     assertThat(rows.sizeBytes()).isEqualTo(expected.sizeBytes());
                     strayRows -= rows.isSmall() ? outsideTheHead(expected) : rows.count();
+                    text = type == KeyType.STRING ? text(new ChunkedString(rows)) : text;
                 }
                 keys.put(key.key()[0], new Stored(type, text, key.revision(), key.deadlineMicros()));
             }
@@ -45,6 +47,16 @@ record StoredContents(Map<Byte, Stored> keys, long strayRows) {
             }
         }
         return new StoredContents(keys, strayRows);
+    }
+
+    private static String text(ChunkedString string) {
+        string.rows().forEach(row -> {
+            assertThat(row.value()[row.length() - 1])
+                    .as("the last byte of a chunk")
+                    .isNotZero();
+            return true;
+        });
+        return SequencerModel.text(string.read(0, string.length()));
     }
 
     private static long outsideTheHead(Rows rows) {

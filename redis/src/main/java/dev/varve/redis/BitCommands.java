@@ -73,9 +73,8 @@ final class BitCommands {
         return number * unit;
     }
 
-    /** Returns a bit. Those beyond the end are 0. */
     static int bit(byte[] bytes, long offset) {
-        return offset >> 3 < bytes.length ? (bytes[(int) (offset >> 3)] >> (7 - (offset & 7))) & 1 : 0;
+        return (bytes[(int) (offset >> 3)] >> (7 - (offset & 7))) & 1;
     }
 
     static void setBit(byte[] bytes, long offset, long bit) {
@@ -91,9 +90,12 @@ final class BitCommands {
             throw new CommandException("ERR bit is not an integer or out of range");
         }
         StringValue value = StringValue.borrow(call, 1);
-        int before = bit(value.bytes(), offset);
-        if (before != bit || offset >> 3 >= value.length()) {
-            value.edit(call, (offset >> 3) + 1, bytes -> setBit(bytes, offset, bit));
+        int index = (int) (offset >> 3);
+        byte[] part = value.part(index, 1);
+        int before = bit(part, offset & 7);
+        if (before != bit || index >= value.length()) {
+            setBit(part, offset & 7, bit);
+            value.write(call, index, part);
             call.emit(KeyEvent.SETBIT, 1);
         }
         out.integer(before);
@@ -101,7 +103,7 @@ final class BitCommands {
 
     private static void getbit(Call call, ReplyWriter out) {
         long offset = offset(call.bytes(2), 0);
-        out.integer(bit(StringValue.borrow(call, 1).bytes(), offset));
+        out.integer(bit(StringValue.borrow(call, 1).part((int) (offset >> 3), 1), offset & 7));
     }
 
     private static boolean isInBits(Call call, int index) {
@@ -119,18 +121,19 @@ final class BitCommands {
         long end = call.size() > 2 ? call.number(3) : -1;
         boolean inBits = isInBits(call, 4);
         StringValue value = StringValue.borrow(call, 1);
-        long count = 0;
-        if (start >= 0 || end >= start) {
-            byte[] bytes = value.bytes();
-            Range range = Range.of(start, end, value.length(), inBits);
-            if (!range.isEmpty()) {
-                call.view().spend((range.lastByte() - range.firstByte()) / StringValue.STEP_BYTES);
-                for (int i = range.firstByte(); i <= range.lastByte(); i++) {
-                    count += Integer.bitCount(bytes[i] & range.mask(i));
+        Range range = Range.of(start, end, value.length(), inBits);
+        long[] count = {0};
+        if ((start >= 0 || end >= start) && !range.isEmpty()) {
+            value.scan(call, range.firstByte(), range.lastByte() + 1, (offset, bytes, from, to) -> {
+                long ones = 0;
+                for (int i = from; i < to; i++) {
+                    ones += Integer.bitCount(bytes[i] & range.mask(offset + (i - from)));
                 }
-            }
+                count[0] += ones;
+                return true;
+            });
         }
-        out.integer(count);
+        out.integer(count[0]);
     }
 
     private static void bitpos(Call call, ReplyWriter out) {
@@ -150,20 +153,33 @@ final class BitCommands {
             out.integer(bit == 1 ? -1 : 0);
             return;
         }
-        byte[] bytes = value.bytes();
         Range range = Range.of(start, end, value.length(), inBits);
         if (range.isEmpty()) {
             out.integer(-1);
             return;
         }
-        call.view().spend((range.lastByte() - range.firstByte()) / StringValue.STEP_BYTES);
-        for (int i = range.firstByte(); i <= range.lastByte(); i++) {
-            int matching = (bit == 1 ? bytes[i] : ~bytes[i]) & range.mask(i);
-            if (matching != 0) {
-                out.integer(8L * i + Integer.numberOfLeadingZeros(matching << 24));
-                return;
+        long found = position(call, value, range, bit == 1);
+        out.integer(found <= range.last() || (bit == 0 && !hasEnd) ? found : -1); // Zeros follow the end of a string.
+    }
+
+    /** Returns the offset of the first 1 or 0 in a range. If it has none, returns the offset after the range. */
+    private static long position(Call call, StringValue value, Range range, boolean one) {
+        long[] found = {one ? range.last() + 1 : range.first()}; // The result if only zeros follow.
+        value.scan(call, range.firstByte(), range.lastByte() + 1, (offset, bytes, from, to) -> {
+            if (found[0] < 8L * offset) {
+                return false;
             }
-        }
-        out.integer(bit == 0 && !hasEnd ? range.last() + 1 : -1); // Zeros follow the end of a string.
+            for (int i = from; i < to; i++) {
+                int index = offset + (i - from);
+                int matching = (one ? bytes[i] : ~bytes[i]) & range.mask(index);
+                if (matching != 0) {
+                    found[0] = 8L * index + Integer.numberOfLeadingZeros(matching << 24);
+                    return false;
+                }
+            }
+            found[0] = Math.max(found[0], 8L * (offset + (to - from)));
+            return true;
+        });
+        return Math.min(found[0], range.last() + 1);
     }
 }

@@ -38,28 +38,35 @@ final class BitFields {
             return signed ? (number << unused) >> unused : (number << unused) >>> unused;
         }
 
+        int firstByte() {
+            return (int) (offset >> 3);
+        }
+
+        int endByte() {
+            return (int) Math.ceilDiv(offset + width, 8);
+        }
+
+        /** Returns the bytes that have the field, for {@link #get} and {@link #set}. */
+        byte[] bytesIn(StringValue value) {
+            return value.part(firstByte(), endByte() - firstByte());
+        }
+
         long get(byte[] bytes) {
             long number = 0;
             for (int i = 0; i < width; i++) {
-                number = (number << 1) | BitCommands.bit(bytes, offset + i);
+                number = (number << 1) | BitCommands.bit(bytes, (offset & 7) + i);
             }
             return wrap(number);
         }
 
         void set(byte[] bytes, long number) {
             for (int i = 0; i < width; i++) {
-                BitCommands.setBit(bytes, offset + i, (number >> (width - 1 - i)) & 1);
+                BitCommands.setBit(bytes, (offset & 7) + i, (number >> (width - 1 - i)) & 1);
             }
         }
     }
 
     private record Step(Action action, Field field, long operand, Overflow overflow) {
-
-        boolean changes(byte[] bytes) {
-            long before = field.get(bytes);
-            Long after = action == Action.GET ? null : result(before);
-            return after != null && after != before;
-        }
 
         /** Returns the new number of the field, or null if it does not fit and must not change. */
         @Nullable
@@ -80,34 +87,26 @@ final class BitFields {
 
     static void run(Call call, ReplyWriter out, boolean readOnly) {
         List<Step> steps = steps(call);
-        long length = 0;
+        int length = 0;
         for (Step step : steps) {
             if (step.action() != Action.GET) {
-                length = Math.max(
-                        length,
-                        Math.ceilDiv(step.field().offset() + step.field().width(), 8));
+                length = Math.max(length, step.field().endByte());
             }
         }
         if (readOnly && length > 0) {
             throw new CommandException("ERR BITFIELD_RO only supports the GET subcommand");
         }
         StringValue value = StringValue.borrow(call, 1);
-        if (length > value.length() || steps.stream().anyMatch(step -> step.changes(value.bytes()))) {
-            boolean[] fits = {false};
-            value.edit(call, length, bytes -> fits[0] = apply(steps, bytes, out));
-            if (fits[0] || !value.exists()) {
-                call.emit(fits[0] ? KeyEvent.SETBIT : KeyEvent.NEW, 1);
-            }
-        } else {
-            apply(steps, value.bytes(), out);
+        boolean existed = value.exists();
+        boolean changed = length > value.length();
+        if (changed) {
+            value.write(call, length - 1, new byte[1]);
+            value = StringValue.borrow(call, 1);
         }
-    }
-
-    /** Returns whether a step has stored its number. */
-    private static boolean apply(List<Step> steps, byte[] bytes, ReplyWriter out) {
         boolean stored = false;
         out.array(steps.size());
         for (Step step : steps) {
+            byte[] bytes = step.field().bytesIn(value);
             long before = step.field().get(bytes);
             Long after = step.action() == Action.GET ? Long.valueOf(before) : step.result(before);
             if (after == null) {
@@ -116,11 +115,16 @@ final class BitFields {
             }
             if (after != before) {
                 step.field().set(bytes, after);
+                value.write(call, step.field().firstByte(), bytes);
+                value = StringValue.borrow(call, 1);
+                changed = true;
             }
             stored |= step.action() != Action.GET;
             out.integer(step.action() == Action.INCRBY ? after : before);
         }
-        return stored;
+        if (changed && (stored || !existed)) {
+            call.emit(stored ? KeyEvent.SETBIT : KeyEvent.NEW, 1);
+        }
     }
 
     private static List<Step> steps(Call call) {

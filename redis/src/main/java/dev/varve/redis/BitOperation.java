@@ -1,9 +1,14 @@
 package dev.varve.redis;
 
 import dev.varve.commands.events.KeyEvent;
+import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.ValueLimits;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 import java.util.function.IntBinaryOperator;
+import java.util.function.ObjIntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /** The operations of {@code BITOP}. Zeros follow the end of a string. */
@@ -22,6 +27,15 @@ enum BitOperation {
     ONE;
 
     private static final int FIRST_SOURCE = 3;
+
+    /** The memory of the objects for one source. */
+    private static final int SOURCE_BYTES = 64;
+
+    /** The result is computed in parts of this size. */
+    private static final int PART_BYTES = 128 << 10;
+
+    /** The sources together may have this many times the length of the longest string. That bounds the work. */
+    private static final long LONGEST_SOURCES_MAX = 16;
 
     private static @Nullable BitOperation named(Arguments arguments) {
         for (BitOperation operation : values()) {
@@ -53,34 +67,79 @@ enum BitOperation {
             throw new CommandException("ERR BITOP " + operation + " must be called with at least two source keys.");
         }
         byte[] target = call.key(2);
-        byte[] result = operation.compute(call);
-        if (result.length > 0) {
-            call.view().put(target, result, 0);
+        List<StringValue> sources = sources(call);
+        int length = sources.stream().mapToInt(StringValue::length).max().orElseThrow();
+        if (length > 0) {
+            operation.store(call.view(), sources, target, length);
             call.emit(KeyEvent.SET, 2);
         } else if (call.view().find(target) != null) {
             call.view().delete(target);
             call.emit(KeyEvent.DEL, 2);
         }
-        out.integer(result.length);
+        call.view().hold(-(long) SOURCE_BYTES * sources.size());
+        out.integer(length);
     }
 
-    private byte[] compute(Call call) {
-        KeyView view = call.view();
-        byte[] first = source(call, FIRST_SOURCE, 0);
-        byte[] result = view.copy(setsFirstApart() ? new byte[0] : first, first.length);
-        byte[] repeated = {}; // For ONE: the bits that several sources have.
-        int shortest = first.length;
-        long sourceBytes = first.length;
-        for (int index = FIRST_SOURCE + 1; index < call.size(); index++) {
-            byte[] source = source(call, index, sourceBytes);
-            sourceBytes += source.length;
+    /** Opens the sources. A key counts each time that it is named. */
+    private static List<StringValue> sources(Call call) {
+        List<StringValue> sources = new ArrayList<>();
+        ValueLimits limits = call.view().limits();
+        long bytesMax = Math.max(limits.writeBytesMax(), LONGEST_SOURCES_MAX * limits.stringBytesMax());
+        long plainBytes = 0;
+        long bytes = 0;
+        for (int index = FIRST_SOURCE; index < call.size(); index++) {
+            StringValue source = StringValue.borrow(call, index);
+            plainBytes += source.chunks() == null ? source.length() : 0;
+            limits.check("read", plainBytes);
+            bytes += source.length();
+            if (bytes > bytesMax) {
+                throw new CommandException("ERR the sources of BITOP have more than " + bytesMax
+                        + " bytes, the limit for" + " this --max-string-bytes; combine fewer keys at once");
+            }
+            call.view().hold(SOURCE_BYTES);
+            sources.add(source);
+        }
+        return sources;
+    }
+
+    /** Sets the target, which is chunked if a source is. A source that the target replaces can still be read. */
+    private void store(KeyView view, List<StringValue> sources, byte[] target, int length) {
+        if (sources.stream().allMatch(source -> source.chunks() == null)) {
+            byte[] result = view.copy(new byte[0], length);
+            compute(view, sources, length, (part, offset) -> System.arraycopy(part, 0, result, offset, part.length));
+            view.put(target, result, 0);
+        } else {
+            ChunkedString result = view.createChunked(target);
+            compute(view, sources, length, (part, offset) -> result.write(offset, part));
+        }
+    }
+
+    /** Passes on each part of the result with its offset. */
+    private void compute(KeyView view, List<StringValue> sources, int length, ObjIntConsumer<byte[]> result) {
+        List<StringValue> others = new ArrayList<>(sources.subList(1, sources.size()));
+        for (int offset = 0; offset < length; offset += PART_BYTES) {
+            int start = offset;
+            others.removeIf(source -> source.length() <= start);
+            byte[] part = new byte[Math.min(PART_BYTES, length - offset)];
+            view.spend(1 + part.length / StringValue.STEP_BYTES);
+            if (this != AND || others.size() == sources.size() - 1) {
+                compute(view, sources.getFirst().part(offset, part.length), others, offset, part);
+            }
+            result.accept(part, offset);
+        }
+    }
+
+    /** Computes one part into an array of zeros. All the other sources reach into the part. */
+    private void compute(KeyView view, byte[] first, List<StringValue> others, int offset, byte[] result) {
+        System.arraycopy(first, 0, result, 0, setsFirstApart() ? 0 : first.length);
+        byte[] repeated = new byte[this == ONE ? result.length : 0]; // The bits that several sources have.
+        int shortest = result.length;
+        for (StringValue other : others) {
+            byte[] source = other.part(offset, Math.min(result.length, other.length() - offset));
+            view.spend(1 + source.length / StringValue.STEP_BYTES);
             shortest = Math.min(shortest, source.length);
-            result = source.length > result.length ? view.copy(result, source.length) : result;
-            if (this == ONE) {
-                repeated = source.length > repeated.length ? view.copy(repeated, source.length) : repeated;
-                for (int i = 0; i < source.length; i++) {
-                    repeated[i] |= (byte) (result[i] & source[i]);
-                }
+            for (int i = 0; i < Math.min(repeated.length, source.length); i++) {
+                repeated[i] |= (byte) (result[i] & source[i]);
             }
             combine(result, source, this == AND ? (a, b) -> a & b : this == XOR ? (a, b) -> a ^ b : (a, b) -> a | b);
         }
@@ -88,22 +147,11 @@ enum BitOperation {
             case AND -> Arrays.fill(result, shortest, result.length, (byte) 0);
             case NOT -> combine(result, first, (_, bits) -> ~bits);
             case ONE -> combine(result, repeated, (any, several) -> any & ~several);
-            case DIFF1 -> combine(result, first, (others, own) -> others & ~own);
-            case DIFF, ANDOR -> {
-                combine(result, first, this == DIFF ? (others, own) -> own & ~others : (others, own) -> own & others);
-                Arrays.fill(result, first.length, result.length, (byte) 0);
-            }
+            case DIFF -> combine(result, first, (rest, own) -> own & ~rest);
+            case DIFF1 -> combine(result, first, (rest, own) -> rest & ~own);
+            case ANDOR -> combine(result, first, (rest, own) -> own & rest);
             case OR, XOR -> {}
         }
-        return result;
-    }
-
-    /** Reads a source. A key counts each time that it is named, which bounds the work. */
-    private static byte[] source(Call call, int index, long earlierBytes) {
-        byte[] source = StringValue.read(call, index).bytes();
-        call.view().limits().check("read", earlierBytes + source.length);
-        call.view().spend(1 + source.length / StringValue.STEP_BYTES);
-        return source;
     }
 
     private static void combine(byte[] result, byte[] source, IntBinaryOperator operator) {

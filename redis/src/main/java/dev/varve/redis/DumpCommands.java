@@ -7,7 +7,6 @@ import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
-import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.redis.rdb.Payload;
@@ -138,7 +137,7 @@ final class DumpCommands {
         long bytes = 0;
         for (byte[] string : item) {
             if (string.length > view.limits().valueBytesMax()) {
-                throw new CommandException(Plan.text(Result.Failure.TOO_LARGE));
+                throw new CommandException("ERR string exceeds maximum allowed size (--max-value-bytes)");
             }
             bytes += string.length;
         }

@@ -118,33 +118,34 @@ final class HyperLogLog {
         return raise(index(hash), rank(hash));
     }
 
-    /** Returns whether the first bytes of an array are a HyperLogLog in the dense encoding. */
-    static boolean isDense(byte[] string, int length) {
-        return length == DENSE_BYTES
-                && Arrays.equals(string, 0, MAGIC.length, MAGIC, 0, MAGIC.length)
-                && string[MAGIC.length] == DENSE;
+    /** Returns whether a string is a HyperLogLog in the dense encoding. */
+    static boolean isDense(StringValue string) {
+        byte[] start = string.part(0, MAGIC.length + 1);
+        return string.length() == DENSE_BYTES
+                && Arrays.equals(start, 0, MAGIC.length, MAGIC, 0, MAGIC.length)
+                && start[MAGIC.length] == DENSE;
     }
 
-    /**
-     * Returns whether an element raises its register in a dense string.
-     *
-     * @param adds whether to change the string then, and to mark its count as stale
-     */
-    static boolean raisesDense(byte[] string, byte[] element, boolean adds) {
+    /** Adds an element to a dense string. Returns whether that has raised a register, and so edited the string. */
+    static boolean addToDense(Call call, StringValue string, byte[] element) {
         long hash = murmur64a(element);
         int at = HEADER_BYTES + index(hash) / 4 * 3;
         int shift = index(hash) % 4 * 6;
-        int four = (string[at] & 0xff) | (string[at + 1] & 0xff) << 8 | (string[at + 2] & 0xff) << 16;
+        byte[] bytes = string.part(at, 3);
+        int four = (bytes[0] & 0xff) | (bytes[1] & 0xff) << 8 | (bytes[2] & 0xff) << 16;
         boolean raises = rank(hash) > ((four >> shift) & 0x3f);
-        if (raises && adds) {
+        if (raises) {
             four = (four & ~(0x3f << shift)) | (rank(hash) << shift);
-            string[at] = (byte) four;
-            string[at + 1] = (byte) (four >> 8);
-            string[at + 2] = (byte) (four >> 16);
-            Arrays.fill(string, MAGIC.length + 1, HEADER_BYTES, (byte) 0);
-            string[HEADER_BYTES - 1] = (byte) 0x80;
+            string.write(call, at, new byte[] {(byte) four, (byte) (four >> 8), (byte) (four >> 16)});
         }
         return raises;
+    }
+
+    /** Marks the count in the header of a string as stale. */
+    static void invalidateCount(Call call, StringValue string) {
+        byte[] rest = new byte[HEADER_BYTES - MAGIC.length - 1];
+        rest[rest.length - 1] = (byte) 0x80;
+        string.write(call, MAGIC.length + 1, rest);
     }
 
     /** Returns whether a string is sparse, and its runs do not add up to all registers. */

@@ -44,7 +44,7 @@ final class HyperLogLogCommands {
 
     private static void pfadd(Call call, ReplyWriter out) {
         StringValue borrowed = StringValue.borrow(call, 1);
-        if (HyperLogLog.isDense(borrowed.bytes(), borrowed.length())) {
+        if (HyperLogLog.isDense(borrowed)) {
             out.integer(addToDense(call, borrowed) ? 1 : 0);
             return;
         }
@@ -65,22 +65,21 @@ final class HyperLogLogCommands {
         out.integer(changed ? 1 : 0);
     }
 
-    /** Changes the registers in place, from the first element on that raises one. */
-    private static boolean addToDense(Call call, StringValue value) {
-        int next = 2;
-        while (next < call.size() && !HyperLogLog.raisesDense(value.bytes(), element(call, next), false)) {
-            next++;
+    /** Changes the registers in place. */
+    private static boolean addToDense(Call call, StringValue borrowed) {
+        StringValue value = borrowed;
+        boolean changed = false;
+        for (int i = 2; i < call.size(); i++) {
+            if (HyperLogLog.addToDense(call, value, element(call, i))) {
+                value = StringValue.borrow(call, 1);
+                changed = true;
+            }
         }
-        int first = next;
-        if (first < call.size()) {
-            value.edit(call, 0, string -> {
-                for (int i = first; i < call.size(); i++) {
-                    HyperLogLog.raisesDense(string, element(call, i), true);
-                }
-            });
+        if (changed) {
+            HyperLogLog.invalidateCount(call, value);
             call.emit(KeyEvent.PFADD, 1);
         }
-        return first < call.size();
+        return changed;
     }
 
     /** Returns an argument, and counts the work of hashing it. */

@@ -91,7 +91,8 @@ public record Plan(List<Operation> operations, Reply reply, boolean crossesDatab
             case NO_SUCH_KEY -> "ERR no such key";
             case WRONG_TYPE -> CommandException.wrongType().reply();
             case SEND_AGAIN -> throw new IllegalStateException("the command has no reply yet");
-            case TOO_LARGE, RESULTS_TOO_LARGE -> "ERR string exceeds maximum allowed size (--max-value-bytes)";
+            case TOO_LARGE -> "ERR string exceeds maximum allowed size (--max-string-bytes)";
+            case RESULTS_TOO_LARGE -> "ERR string exceeds maximum allowed size (--max-value-bytes)";
         };
     }
 

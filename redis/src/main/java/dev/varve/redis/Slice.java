@@ -1,5 +1,6 @@
 package dev.varve.redis;
 
+import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
@@ -8,27 +9,26 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * Reads a short part of a string, which can then still be changed in place. Negative offsets count from its end, and
+ * Reads a part of a string, which can then still be changed in place. Negative offsets count from its end, and
  * both are inclusive.
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
 record Slice(byte[] key, long first, long last) implements Operation.OnKey {
 
-    private static final int SHORT_BYTES = 4096;
-
-    /** Returns whether a part is short, however long the string is. */
-    static boolean isShort(long first, long last) {
-        return (first < 0) == (last < 0) && last - first < SHORT_BYTES;
+    /** Returns where the part begins in a string of this length. */
+    int offset(int length) {
+        return Math.clamp(first < 0 ? length + first : first, 0, length);
     }
 
-    /** Returns a part of the first bytes of an array. */
-    static byte[] part(byte[] value, int length, long first, long last) {
-        if (first < 0 && last < 0 && first > last) {
-            return new byte[0];
-        }
-        long from = Math.max(0, first < 0 ? length + first : first);
-        long to = Math.min(length - 1L, Math.max(0, last < 0 ? length + last : last));
-        return from > to ? new byte[0] : Arrays.copyOfRange(value, (int) from, (int) to + 1);
+    /** Returns the size of the part in a string of this length. */
+    int size(int length) {
+        long end = Math.min(length - 1L, Math.max(0, last < 0 ? length + last : last)) + 1;
+        return first < 0 && last < 0 && first > last ? 0 : (int) Math.max(0, end - offset(length));
+    }
+
+    /** Copies the part out of a whole string. */
+    byte[] of(byte[] value) {
+        return Arrays.copyOfRange(value, offset(value.length), offset(value.length) + size(value.length));
     }
 
     @Override
@@ -52,8 +52,12 @@ record Slice(byte[] key, long first, long last) implements Operation.OnKey {
         if (found != null && !found.isString()) {
             return Result.wrongType(found.type());
         }
-        byte[] part = found == null ? new byte[0] : part(found.bytes(), found.length(), first, last);
-        view.hold(part.length);
-        return new Result(null, 0, part);
+        StringValue value = StringValue.of(view, key, found);
+        int size = size(value.length());
+        if (value.chunks() != null) {
+            ChunkedString.requireWithin(view.limits(), size);
+        }
+        view.hold(size);
+        return new Result(null, 0, value.part(offset(value.length()), size));
     }
 }

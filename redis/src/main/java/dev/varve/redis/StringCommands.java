@@ -20,7 +20,7 @@ public final class StringCommands {
 
     private static final long MILLISECOND = 1000;
     private static final long SECOND = 1000 * MILLISECOND;
-    private static final long OFFSET_MAX = 512 << 20;
+    private static final long OFFSET_MAX = Integer.MAX_VALUE;
 
     /** The latest present, in the year 2109. */
     private static final long NOW_MILLIS_MAX = 1L << 42;
@@ -111,22 +111,21 @@ public final class StringCommands {
         });
     }
 
-    private static Plan getrange(Arguments arguments) {
+    private static Slice slice(Arguments arguments) {
         long first = arguments.number(2);
         long last = arguments.number(3);
-        return Slice.isShort(first, last)
-                ? Plan.of(
-                        new Slice(arguments.key(1), first, last),
-                        (result, out) -> out.bulk(Objects.requireNonNull(result.value())))
-                : getrangeOfWhole(arguments);
+        return new Slice(arguments.key(1), first, last);
+    }
+
+    private static Plan getrange(Arguments arguments) {
+        return Plan.of(slice(arguments), (result, out) -> out.bulk(Objects.requireNonNull(result.value())));
     }
 
     private static Plan getrangeOfWhole(Arguments arguments) {
-        long first = arguments.number(2);
-        long last = arguments.number(3);
-        return Plan.of(new Operation.Get(arguments.key(1)), (result, out) -> {
+        Slice slice = slice(arguments);
+        return Plan.of(new Operation.Get(slice.key()), (result, out) -> {
             byte[] value = result.value();
-            out.bulk(value == null ? new byte[0] : Slice.part(value, value.length, first, last));
+            out.bulk(value == null ? new byte[0] : slice.of(value));
         });
     }
 

@@ -8,6 +8,7 @@ import dev.varve.commands.collections.ReadCosts;
 import dev.varve.commands.collections.RowSource;
 import dev.varve.commands.collections.StoredRows;
 import dev.varve.commands.collections.Thresholds;
+import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.NodeLimits;
@@ -28,6 +29,7 @@ import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import java.util.Arrays;
 import java.util.Map;
+import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.function.LongPredicate;
@@ -187,6 +189,18 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     @Override
     public @Nullable StoredValue get(byte[] key, int lengthMax) {
+        StoredValue value = lookUp(key, lengthMax);
+        if (value == null || !value.isChunked() || value.length() > lengthMax) {
+            return value;
+        }
+        ChunkedString string = Objects.requireNonNull(chunks(key));
+        ChunkedString.requireWithin(limits(), string.length());
+        valueBytes += VALUE_BYTES + value.length();
+        requireMemory();
+        return new StoredValue(string.read(0, value.length()), value.deadlineMicros());
+    }
+
+    private @Nullable StoredValue lookUp(byte[] key, int lengthMax) {
         Stored found = read(key, lengthMax);
         if (found == null) {
             return null;
@@ -194,7 +208,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         Head collection = Head.of(found);
         byte[] value = found.value();
         if (collection != null) {
-            return StoredValue.withoutBytes(collection.type(), found.deadlineMicros());
+            return collection.value(found.deadlineMicros());
         } else if (value == null || value.length > lengthMax) {
             return StoredValue.withoutBytes(found.length(), found.deadlineMicros());
         }
@@ -211,8 +225,8 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
             count(key, true);
             return value;
         }
-        value = get(key);
-        if (value != null && value.length() > STEP_BYTES && isFixed) {
+        value = lookUp(key, Integer.MAX_VALUE);
+        if (value != null && value.isPlain() && value.length() > STEP_BYTES && isFixed) {
             borrowed = borrowed == null ? new TreeMap<>(Arrays::compareUnsigned) : borrowed;
             borrowed.put(key, value);
         }
@@ -300,9 +314,16 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     @Override
     public @Nullable Rows rows(byte[] key) {
         Head found = Head.of(read(key, -1));
-        if (found == null) {
-            return null;
-        }
+        return found == null || found.isChunked() ? null : open(key, found);
+    }
+
+    @Override
+    public @Nullable ChunkedString chunks(byte[] key) {
+        Head found = Head.of(read(key, -1));
+        return found != null && found.isChunked() ? new ChunkedString(open(key, found)) : null;
+    }
+
+    private Rows open(byte[] key, Head found) {
         KeyRows rows = ranked(key);
         if (rows == null) {
             RowSource stored = new StoredRows(keys, this);
@@ -492,6 +513,11 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     @Override
     public void put(byte[] key, byte[] value, long deadlineMicros) {
+        throw onlyReads();
+    }
+
+    @Override
+    public void write(byte[] key, int offset, byte[] bytes) {
         throw onlyReads();
     }
 

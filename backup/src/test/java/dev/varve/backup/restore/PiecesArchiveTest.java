@@ -67,7 +67,7 @@ class PiecesArchiveTest {
     PiecesArchiveTest() throws IOException {
         states.put(0L, "");
         source.start();
-        Thresholds small = new Thresholds(2, 100, 10, 2, 200, 200, 128);
+        Thresholds small = new Thresholds(2, 100, 10, 2, 200, 200, 128, 4, 4);
         try (LocalSequencer sequencer =
                 new LocalSequencer(source.store, Thread::startVirtualThread, ClusterLevel.HIGHEST, small)) {
             write(sequencer, "old aAbBcCdDeEfFgGhHiIjJkKlL", new Step(view -> {

@@ -1,6 +1,8 @@
 package dev.varve.commands.collections;
 
+import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.StoredValue;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
@@ -13,7 +15,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The stored value of a collection's key. Immutable.
+ * The stored value of the key of a collection, or of a {@link ChunkedString}. Immutable.
  *
  * <pre>
  * value      = attributes head
@@ -25,9 +27,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Head {
 
+    /** No head of a chunked string is longer. So a reader that looks for strings can leave longer heads unread. */
+    public static final int CHUNKED_BYTES_MAX = 48;
+
     private static final byte VERSION = 1;
     private static final byte END_OF_ATTRIBUTES = 0;
     private static final byte TYPE_TAG = 1;
+    private static final byte CHUNKED_TYPE = 6;
     private static final byte LARGE = 0;
     private static final byte SMALL = 1;
     private static final byte PATCHED = 2;
@@ -64,12 +70,13 @@ public final class Head {
 
     private Head(byte[] stored) {
         ByteBuffer in = ByteBuffer.wrap(stored);
-        KeyType found = null;
+        int number = 0;
         for (byte tag = in.get(); tag != END_OF_ATTRIBUTES; tag = in.get()) {
             int value = in.get();
-            found = tag == TYPE_TAG ? KeyType.of(value) : found;
+            number = tag == TYPE_TAG ? value : number;
         }
-        if (found == null || found == KeyType.STRING || in.get() != VERSION) {
+        KeyType found = number == CHUNKED_TYPE ? KeyType.STRING : KeyType.of(number);
+        if (found == null || number == 0 || in.get() != VERSION) {
             throw new IllegalArgumentException("its type or version is unknown");
         }
         this.stored = stored;
@@ -81,6 +88,9 @@ public final class Head {
         byte form = flag(in, PATCHED);
         this.entriesOffset = form == SMALL ? in.position() : -1;
         this.patch = form == PATCHED ? in.getLong() : 0;
+        if (isChunked()) {
+            var _ = ChunkedString.length(fields); // Checks them.
+        }
     }
 
     /**
@@ -96,7 +106,7 @@ public final class Head {
         }
     }
 
-    /** Returns the head of a key that was read with its head, or null if the key is absent or holds a string. */
+    /** Returns the head of a key that was read with its head, or null if the key is absent or a plain string. */
     public static @Nullable Head of(@Nullable Stored key) {
         return key == null || !key.isHead() ? null : decode(Objects.requireNonNull(key.value()));
     }
@@ -108,6 +118,16 @@ public final class Head {
 
     public KeyType type() {
         return type;
+    }
+
+    /** Returns whether the rows are the chunks of a string. */
+    public boolean isChunked() {
+        return type == KeyType.STRING;
+    }
+
+    /** Returns the key as a view shows it, without bytes. */
+    public StoredValue value(long deadlineMicros) {
+        return StoredValue.ofRows(type, isChunked() ? ChunkedString.length(fields) : 0, deadlineMicros);
     }
 
     /** Returns the number that tells the rows of this collection from those of earlier ones under the same key. */
@@ -130,14 +150,15 @@ public final class Head {
         return count;
     }
 
-    /** Returns the number of members, as clients count them. */
+    /** Returns the number of members, as clients count them; or the length of a string. */
     public long size() {
         return switch (type) {
             case ZSET -> count / 2;
             case STREAM ->
                 fields.length < Long.BYTES ? 0 : ByteBuffer.wrap(fields).getLong();
             case HASH -> HashRows.size(count, fields);
-            case STRING, SET, LIST -> count;
+            case STRING -> ChunkedString.length(fields);
+            case SET, LIST -> count;
         };
     }
 
@@ -218,7 +239,9 @@ public final class Head {
             length += entry.sizeBytes();
         }
         ByteBuffer out = ByteBuffer.allocate(length);
-        out.put(TYPE_TAG).put((byte) type.number()).put(END_OF_ATTRIBUTES);
+        out.put(TYPE_TAG)
+                .put(type == KeyType.STRING ? CHUNKED_TYPE : (byte) type.number())
+                .put(END_OF_ATTRIBUTES);
         out.put(VERSION).putLong(generation);
         VarInt.put(out, count);
         VarInt.put(out, sizeBytes);

@@ -1,6 +1,7 @@
 package dev.varve.commands.collections;
 
 import dev.varve.commands.collections.Head.Entry;
+import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
 import dev.varve.storage.CollectionChanges;
@@ -112,11 +113,15 @@ public final class KeyRows implements Rows {
         return rows;
     }
 
-    /** Returns an empty collection. */
+    /** Returns an empty collection, or the rows of an empty chunked string. */
     public static KeyRows create(
             byte[] key, KeyType type, long generation, Thresholds thresholds, ReadCosts costs, Owner owner) {
         KeyRows rows = new KeyRows(key, type, generation, null, thresholds, costs, owner);
-        rows.listed = new ArrayList<>();
+        if (type == KeyType.STRING) { // Chunks never stand in the head.
+            rows.fields = ChunkedString.fields(0, thresholds.chunkShift());
+        } else {
+            rows.listed = new ArrayList<>();
+        }
         rows.hasGrown = true;
         return rows;
     }
@@ -319,6 +324,16 @@ public final class KeyRows implements Rows {
         set(suffix, value, -1);
     }
 
+    @Override
+    public void replace(byte[] suffix, int formerLength, byte[] value) {
+        set(suffix, value, formerLength);
+    }
+
+    @Override
+    public byte @Nullable [] draft(byte[] suffix) {
+        return outer == null ? null : outer.draft(suffix);
+    }
+
     /** @param formerLength -1 if the row does not exist */
     private void set(byte[] suffix, byte[] value, int formerLength) {
         owner.beforeChange();
@@ -442,9 +457,9 @@ public final class KeyRows implements Rows {
 
     // ---- For the view ----
 
-    /** Returns false if the last row is deleted, and the key with it. Only a stream may be empty. */
+    /** Returns false if the last row is deleted, and the key with it. A stream or a string may have no rows. */
     public boolean exists() {
-        return count > 0 || type == KeyType.STREAM;
+        return count > 0 || type == KeyType.STREAM || type == KeyType.STRING;
     }
 
     /** Returns whether the command has created the collection, added a row, or made a row longer. */

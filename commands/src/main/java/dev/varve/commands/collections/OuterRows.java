@@ -66,6 +66,11 @@ final class OuterRows {
         source.scan(from, to, descending, visitor);
     }
 
+    /** Returns the new value of a row, unless it is in a piece or belongs to a patch; or null. */
+    byte @Nullable [] draft(byte[] suffix) {
+        return changes.value(generation.rowKey(suffix));
+    }
+
     RowSource source() {
         return source;
     }

@@ -69,6 +69,12 @@ public final class RowChanges {
         return !ranges.isEmpty();
     }
 
+    /** Returns the value to which a row is set, or null if it is unchanged or deleted. */
+    byte @Nullable [] value(byte[] rowKey) {
+        Change change = rows.get(rowKey);
+        return change == null ? null : change.value;
+    }
+
     /** @param existed whether the row exists until now */
     void put(byte[] rowKey, byte[] value, boolean existed) {
         Change before = rows.get(rowKey);

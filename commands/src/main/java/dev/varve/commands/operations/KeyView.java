@@ -3,7 +3,6 @@ package dev.varve.commands.operations;
 import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -18,7 +17,8 @@ import org.jspecify.annotations.Nullable;
 public interface KeyView {
 
     /**
-     * Returns a key, or null if it does not exist. A collection has a type and a deadline, but no bytes.
+     * Returns a key, or null if it does not exist. A collection has a type and a deadline, but no bytes. A chunked
+     * string is assembled; beyond the limit for values, that refuses the command.
      *
      * @param lengthMax a longer value is not read, and the result has {@linkplain StoredValue#withoutBytes no bytes}
      */
@@ -32,7 +32,8 @@ public interface KeyView {
 
     /**
      * Like {@link #get}, for an operation that only looks at the bytes, and not after its next call of the view for
-     * that key. The result may be a {@linkplain StoredValue#isDraft draft}. Borrowing a string again costs one step.
+     * that key. The result may be a {@linkplain StoredValue#isDraft draft}. Borrowing a string again costs one step. A
+     * {@linkplain StoredValue#isChunked chunked} string is not read.
      */
     default @Nullable StoredValue borrow(byte[] key) {
         return get(key);
@@ -54,18 +55,28 @@ public interface KeyView {
     void put(byte[] key, byte[] value, long deadlineMicros);
 
     /**
-     * Changes a string, and keeps its deadline. The key must not hold a collection. A write copies the string once, and
-     * again only after {@link #get} or {@link #copyKey} has shared its bytes.
+     * Overwrites a part of a string, and keeps its deadline. Zeros fill up a shorter or missing string. The caller has
+     * checked the type of the key, and the limit for strings.
      *
-     * @param lengthMin zeros fill up a shorter or missing string. The caller has checked the limit for values
-     * @param editor changes the bytes of the string. It must neither keep the array, nor change what follows them
+     * <p>A long string becomes chunked. A write copies a plain one once, and again only after {@link #get} or
+     * {@link #copyKey} has shared its bytes.
      */
-    default void edit(byte[] key, int lengthMin, Consumer<byte[]> editor) {
+    default void write(byte[] key, int offset, byte[] bytes) {
         StoredValue present = get(key);
         byte[] old = present == null ? new byte[0] : present.bytes();
-        byte[] changed = copy(old, Math.max(old.length, lengthMin));
-        editor.accept(changed);
+        byte[] changed = copy(old, Math.max(old.length, offset + bytes.length));
+        System.arraycopy(bytes, 0, changed, offset, bytes.length);
         put(key, changed, present == null ? 0 : present.deadlineMicros());
+    }
+
+    /** Returns the string of a key if it is chunked, and otherwise null. */
+    default @Nullable ChunkedString chunks(byte[] key) {
+        return null;
+    }
+
+    /** Like {@link #create}, for an empty chunked string. */
+    default ChunkedString createChunked(byte[] key) {
+        return new ChunkedString(create(key, KeyType.STRING));
     }
 
     /** Deletes a key, whether it exists or not. */

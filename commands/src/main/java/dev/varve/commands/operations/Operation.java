@@ -352,11 +352,11 @@ public interface Operation {
         }
 
         private static Result write(KeyView view, byte[] key, int length, long offset, byte[] bytes, KeyEvent event) {
-            if (offset > view.limits().valueBytesMax() - bytes.length) {
+            if (offset > Math.max(length, view.limits().stringBytesMax()) - bytes.length) {
                 return Result.of(Failure.TOO_LARGE);
             }
             int end = (int) offset + bytes.length;
-            view.edit(key, end, value -> System.arraycopy(bytes, 0, value, (int) offset, bytes.length));
+            view.write(key, (int) offset, bytes);
             view.emit(event, key);
             return Result.of(Math.max(length, end));
         }

@@ -8,8 +8,9 @@ import org.jspecify.annotations.Nullable;
  * The rows of one collection: a map from suffixes to values, sorted by the unsigned bytes of the suffixes. Every change
  * also changes the collection's key, which keeps its deadline. Arrays are not copied, and nobody may modify them.
  *
- * <p>A collection without rows does not exist, unless it is a stream: the next look at its key finds nothing. Until
- * then, rows can still be added. Like the {@link KeyView}, any method may stop the operation by an {@link Error}.
+ * <p>A collection without rows does not exist, unless it is a stream or a {@link ChunkedString}: the next look at its
+ * key finds nothing. Until then, rows can still be added. Like the {@link KeyView}, any method may stop the operation
+ * by an {@link Error}.
  */
 public interface Rows {
 
@@ -40,6 +41,19 @@ public interface Rows {
 
     /** Adds a row that is known not to exist. That needs no read. */
     void add(byte[] suffix, byte[] value);
+
+    /** Sets a row that is known to exist with a value of this length. That needs no read. */
+    default void replace(byte[] suffix, int formerLength, byte[] value) {
+        put(suffix, value);
+    }
+
+    /**
+     * Returns the array to which this command has set a row, if it has not left the command yet; or null. A caller
+     * that never shares the arrays of its rows may modify this one.
+     */
+    default byte @Nullable [] draft(byte[] suffix) {
+        return null;
+    }
 
     /** Deletes a row, and returns whether it existed. */
     boolean delete(byte[] suffix);

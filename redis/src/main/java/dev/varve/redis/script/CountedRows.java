@@ -86,6 +86,11 @@ record CountedRows(Rows rows, IntConsumer step) implements Rows {
     }
 
     @Override
+    public byte @Nullable [] draft(byte[] suffix) {
+        return rows.draft(suffix);
+    }
+
+    @Override
     public void remove(byte[] suffix, int length) {
         rows.remove(suffix, length);
     }

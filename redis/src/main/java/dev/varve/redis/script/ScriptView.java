@@ -1,6 +1,7 @@
 package dev.varve.redis.script;
 
 import dev.varve.commands.events.KeyEvent;
+import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Rows;
@@ -9,7 +10,6 @@ import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
@@ -93,6 +93,12 @@ final class ScriptView implements KeyView, AutoCloseable {
         return rows == null ? null : new CountedRows(rows, this::read);
     }
 
+    @Override
+    public @Nullable ChunkedString chunks(byte[] key) {
+        ChunkedString string = view.chunks(key);
+        return string == null ? null : new ChunkedString(new CountedRows(string.rows(), this::read));
+    }
+
     // ---- The size of a write bounds the work of these methods ----
 
     @Override
@@ -106,8 +112,8 @@ final class ScriptView implements KeyView, AutoCloseable {
     }
 
     @Override
-    public void edit(byte[] key, int lengthMin, Consumer<byte[]> editor) {
-        view.edit(key, lengthMin, editor);
+    public void write(byte[] key, int offset, byte[] bytes) {
+        view.write(key, offset, bytes);
     }
 
     @Override

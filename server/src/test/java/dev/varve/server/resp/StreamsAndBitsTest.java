@@ -161,8 +161,8 @@ class StreamsAndBitsTest {
                 BITCOUNT bits => :13
                 BITPOS bits 0 1 => :17
                 EXPIRETIME bits => :4000000000
-                SETBIT bits 2097152 1 => -ERR string exceeds maximum allowed size (--max-value-bytes)
-                BITFIELD bits SET u8 2097148 1 => -ERR string exceeds maximum allowed size (--max-value-bytes)
+                SETBIT bits 2097152 1 => -ERR string exceeds maximum allowed size (--max-string-bytes)
+                BITFIELD bits SET u8 2097148 1 => -ERR string exceeds maximum allowed size (--max-string-bytes)
                 GETBIT bits 4294967295 => :0
                 BITOP NOT bits bits => :3
                 TTL bits => :-1
@@ -171,10 +171,13 @@ class StreamsAndBitsTest {
 
     @Test
     void aSourceOfBitopCountsEachTimeThatItIsNamed() throws IOException {
-        call("SETRANGE wide 99999 x");
+        call("SET wide " + "x".repeat(100_000));
+        call("SETRANGE chunked " + (LIMIT_BYTES - 1) + " x");
 
         assertThat(call("BITOP OR union wide wide" + " missing".repeat(1_000))).isEqualTo(":100000");
         assertThat(call("BITOP OR union wide wide wide")).contains("--max-batch-bytes");
+        assertThat(call("BITOP OR union" + " chunked".repeat(16))).isEqualTo(":" + LIMIT_BYTES);
+        assertThat(call("BITOP OR union" + " chunked".repeat(17))).contains("--max-string-bytes");
     }
 
     @Test

@@ -1,0 +1,211 @@
+package dev.varve.commands.operations;
+
+import dev.varve.storage.StoreException;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A long string whose bytes are {@link Rows}, so that a small edit reads and writes one chunk. Missing chunks and the
+ * missing ends of chunks are zeros. Numbers are big-endian.
+ *
+ * <pre>
+ * fields = length:u64 shift:u8
+ * row    = 01 index:u32  ->  1 to 2^shift bytes, from the offset index * 2^shift on
+ * </pre>
+ */
+public record ChunkedString(Rows rows) {
+
+    private static final byte CHUNK = 1;
+    private static final int FIELDS_BYTES = Long.BYTES + 1;
+    private static final int SHIFT_MAX = 26;
+
+    /** A read looks up at most this many chunks one by one. Unlike a cursor, that needs no thread of the read pool. */
+    private static final int LOOKUPS_MAX = 16;
+
+    private static final byte[] NOTHING = {};
+
+    /** Receives the stored stretches of a string. */
+    @FunctionalInterface
+    public interface Visitor {
+
+        /**
+         * Returns whether to go on. The stretch is {@code bytes[from]} to {@code bytes[to - 1]}, and is not empty.
+         *
+         * @param offset where {@code bytes[from]} stands in the string
+         * @param bytes must not be modified. In a write, they are valid only until the string is changed
+         */
+        boolean visit(int offset, byte[] bytes, int from, int to);
+    }
+
+    /** Returns the fields of the head of a string whose chunks have {@code 2^shift} bytes. */
+    public static byte[] fields(int length, int shift) {
+        return ByteBuffer.allocate(FIELDS_BYTES)
+                .putLong(length)
+                .put((byte) shift)
+                .array();
+    }
+
+    /**
+     * Returns the length of a string from the fields of its head.
+     *
+     * @throws IllegalArgumentException if the fields are malformed
+     */
+    public static int length(byte[] fields) {
+        long length = fields.length == FIELDS_BYTES ? ByteBuffer.wrap(fields).getLong() : -1;
+        if (length < 0 || length > Integer.MAX_VALUE || Byte.toUnsignedInt(fields[Long.BYTES]) > SHIFT_MAX) {
+            throw new IllegalArgumentException("the length or the chunk size of the string is invalid");
+        }
+        return (int) length;
+    }
+
+    /** Returns the suffix of a chunk's row. */
+    public static byte[] suffix(int index) {
+        return ByteBuffer.allocate(1 + Integer.BYTES).put(CHUNK).putInt(index).array();
+    }
+
+    /** Copies a part of an array without the zeros at its end. An empty result needs no row. */
+    public static byte[] withoutEndZeros(byte[] bytes, int from, int to) {
+        return Arrays.copyOfRange(bytes, from, endOfData(bytes, from, to));
+    }
+
+    private static int endOfData(byte[] bytes, int from, int to) {
+        int end = to;
+        while (end > from && bytes[end - 1] == 0) {
+            end--;
+        }
+        return end;
+    }
+
+    public int length() {
+        return length(rows.fields());
+    }
+
+    private int shift() {
+        return rows.fields()[Long.BYTES];
+    }
+
+    // ---- Reading ----
+
+    /** Refuses a command that needs more bytes of a string in memory than a value may have. */
+    public static void requireWithin(ValueLimits limits, int bytes) {
+        if (bytes > limits.valueBytesMax()) {
+            throw new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the command needs " + bytes + " bytes of a string in memory, the limit is "
+                            + limits.valueBytesMax() + " (--max-value-bytes, which grows with --memory); read the"
+                            + " string in parts, or with a single GET outside of scripts and transactions");
+        }
+    }
+
+    /** Returns a new array with a part of the string. Zeros follow the string's end. */
+    public byte[] read(int offset, int length) {
+        byte[] part = new byte[length];
+        scan(offset, offset + length, (at, bytes, from, to) -> {
+            System.arraycopy(bytes, from, part, at - offset, to - from);
+            return true;
+        });
+        return part;
+    }
+
+    /** Returns whether the string has exactly these bytes. It holds one chunk at a time. */
+    public boolean matches(byte[] value) {
+        if (value.length != length()) {
+            return false;
+        }
+        int[] equalBytes = {0};
+        scan(0, value.length, (at, bytes, from, to) -> {
+            boolean isEqual = endOfData(value, equalBytes[0], at) == equalBytes[0]
+                    && Arrays.equals(bytes, from, to, value, at, at + to - from);
+            equalBytes[0] = isEqual ? at + to - from : -1;
+            return isEqual;
+        });
+        return equalBytes[0] >= 0 && endOfData(value, equalBytes[0], value.length) == equalBytes[0];
+    }
+
+    /** Visits the stored bytes from one offset (inclusive) to another (exclusive), in order. All others are zeros. */
+    public void scan(int from, int to, Visitor visitor) {
+        int end = Math.min(to, length());
+        if (from >= end) {
+            return;
+        }
+        int first = from >> shift();
+        int last = (end - 1) >> shift();
+        if (last - first >= LOOKUPS_MAX) {
+            rows.scan(
+                    suffix(first),
+                    suffix(last + 1),
+                    false,
+                    row -> visit(ByteBuffer.wrap(row.suffix()).getInt(1), row.value(), from, end, visitor));
+            return;
+        }
+        for (int index = first; index <= last; index++) {
+            byte[] suffix = suffix(index);
+            byte[] draft = rows.draft(suffix);
+            if (!visit(index, draft == null ? rows.get(suffix) : draft, from, end, visitor)) {
+                return;
+            }
+        }
+    }
+
+    private boolean visit(int index, byte @Nullable [] chunk, int from, int to, Visitor visitor) {
+        int start = index << shift();
+        int skipped = Math.max(0, from - start);
+        return chunk == null
+                || skipped >= chunk.length
+                || visitor.visit(start + skipped, chunk, skipped, Math.min(chunk.length, to - start));
+    }
+
+    // ---- Changing ----
+
+    /** Fills up a shorter string with zeros. The caller has checked the limit for strings. */
+    public void extend(int lengthMin) {
+        rows.setFields(fields(Math.max(length(), lengthMin), shift()));
+    }
+
+    /** Overwrites a part of the string, which grows if it is shorter. The caller has checked the limit for strings. */
+    public void write(int offset, byte[] bytes) {
+        write(offset, bytes, 0, bytes.length);
+    }
+
+    /** Like {@link #write(int, byte[])}, for a part of an array. The bytes are copied. */
+    public void write(int offset, byte[] bytes, int from, int to) {
+        int formerLength = length();
+        int chunkBytes = 1 << shift();
+        extend(offset + (to - from));
+        for (int next = from; next < to; ) {
+            int at = offset + (next - from);
+            int within = at & (chunkBytes - 1);
+            int end = next + Math.min(to - next, chunkBytes - within);
+            byte[] suffix = suffix(at >> shift());
+            byte[] draft = rows.draft(suffix);
+            if (draft != null && keepsLength(draft, within + end - next, bytes[end - 1])) {
+                System.arraycopy(bytes, next, draft, within, end - next);
+            } else {
+                replace(suffix, at - within < formerLength ? rows.get(suffix) : null, within, bytes, next, end);
+            }
+            next = end;
+        }
+    }
+
+    private static boolean keepsLength(byte[] chunk, int editEnd, byte lastByte) {
+        return editEnd < chunk.length || (editEnd == chunk.length && lastByte != 0);
+    }
+
+    /** Sets a chunk to an edited copy of its former bytes. */
+    private void replace(byte[] suffix, byte @Nullable [] former, int within, byte[] bytes, int from, int to) {
+        byte[] base = former == null ? NOTHING : former;
+        byte[] chunk = Arrays.copyOf(base, Math.max(base.length, within + to - from));
+        System.arraycopy(bytes, from, chunk, within, to - from);
+        chunk = chunk[chunk.length - 1] == 0 ? withoutEndZeros(chunk, 0, chunk.length) : chunk;
+        if (Arrays.equals(chunk, base)) {
+            return;
+        } else if (former == null) {
+            rows.add(suffix, chunk);
+        } else if (chunk.length == 0) {
+            rows.remove(suffix, former.length);
+        } else {
+            rows.replace(suffix, former.length, chunk);
+        }
+    }
+}
