@@ -8,8 +8,10 @@ import dev.varve.client.Listed;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.RefusedException;
+import dev.varve.client.ValueStream;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ErrorCode;
+import dev.varve.storage.StoreOptions;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -31,6 +33,9 @@ import picocli.CommandLine.Parameters;
 final class GetCommand implements Callable<Integer> {
 
     private static final int TERMINAL_ITEMS = 1000;
+
+    /** A longer value is streamed, with a progress bar. */
+    private static final int QUIET_BYTES_MAX = 8 << 20;
 
     private final Console console;
 
@@ -87,19 +92,47 @@ final class GetCommand implements Callable<Integer> {
 
     /** Returns false if the key does not exist. */
     private boolean print(VarveClient client, byte[] key, EntryPrinter printer) throws IOException {
-        byte[] value;
-        try {
-            value = client.get(key);
+        try (ValueStream value = client.open(key)) {
+            if (value == null) {
+                return false;
+            } else if (printString(key, value, printer)) {
+                return true;
+            }
         } catch (RefusedException e) {
             if (!e.code().equals(ErrorCode.WRONG_TYPE.code())) {
                 throw e;
             }
-            return printCollection(client, key, printer);
         }
-        if (value != null) {
-            printer.print(new Entry(key, value));
+        return printCollection(client, key, printer);
+    }
+
+    /** Returns false if the string must be printed in parts, like a collection. */
+    private boolean printString(byte[] key, ValueStream value, EntryPrinter printer) throws IOException {
+        boolean isRaw = format == OutputFormat.RAW || (format == null && !console.outTerminal());
+        if (isRaw && (value.length() < 0 || value.length() > QUIET_BYTES_MAX)) {
+            stream(value);
+        } else if (value.length() <= StoreOptions.VALUE_BYTES_BOUND) {
+            printer.print(new Entry(key, value.readAllBytes()));
+        } else if (format == OutputFormat.JSON) {
+            return false;
+        } else {
+            printer.print(new CollectionInfo(key, "string", value.length(), null));
+            console.say("The value of " + Keys.show(key) + " is too long to show. -o raw prints it.");
         }
-        return value != null;
+        return true;
+    }
+
+    private void stream(ValueStream value) throws IOException {
+        if (console.outTerminal()) { // A bar would overwrite the value.
+            value.transferTo(console.out());
+        } else {
+            try (Progress progress = Progress.ofBytes(console, "Downloading", value.length())) {
+                progress.following(value).transferTo(console.out());
+            }
+        }
+        if (names.size() > 1 || console.outTerminal()) {
+            console.out().write('\n');
+        }
     }
 
     private boolean printCollection(VarveClient client, byte[] key, EntryPrinter printer) throws IOException {

@@ -2,6 +2,9 @@ package dev.varve.cli;
 
 import dev.varve.transfer.Meter;
 import dev.varve.transfer.follow.Display;
+import java.io.FilterInputStream;
+import java.io.IOException;
+import java.io.InputStream;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.concurrent.atomic.AtomicLong;
@@ -109,6 +112,26 @@ public final class Progress implements Display.Task {
         if (bar != null) {
             bar.stepBy(steps);
         }
+    }
+
+    /** Shows a bar for a number of bytes, which is -1 if it is unknown. */
+    static Progress ofBytes(Console console, String task, long bytes) {
+        return start(console, task, bytes, " MiB", 1 << 20);
+    }
+
+    /** Sets the bar to zero, and returns a stream whose reads move it. */
+    InputStream following(InputStream bytes) {
+        if (bar != null) {
+            bar.stepTo(0);
+        }
+        return new FilterInputStream(bytes) {
+            @Override
+            public int read(byte[] buffer, int offset, int length) throws IOException {
+                int read = in.read(buffer, offset, length);
+                step(Math.max(read, 0));
+                return read;
+            }
+        };
     }
 
     /** Returns a meter of bytes, whose sum is shown after a bar that counts something else. */

@@ -3,9 +3,9 @@ package dev.varve.cli;
 import dev.varve.client.Keys;
 import dev.varve.client.PutOptions;
 import dev.varve.client.RefusedException;
+import dev.varve.client.ValueSource;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ErrorCode;
-import dev.varve.storage.StoreOptions;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -31,6 +31,9 @@ import picocli.CommandLine.Parameters;
 final class PutCommand implements Callable<Integer> {
 
     private static final Pattern REVISION = Pattern.compile("(?:W/)?\"?([!#-~]+)\"?");
+
+    /** A longer value is streamed. */
+    private static final int HELD_BYTES_MAX = 8 << 20;
 
     private final Console console;
 
@@ -82,12 +85,15 @@ final class PutCommand implements Callable<Integer> {
         }
         byte[] keyBytes = keys.decode(key);
         PutOptions options = new PutOptions(ttl, ifMatch == null ? null : revision(ifMatch), ifAbsent);
-        byte[] bytes = valueBytes();
         try (VarveClient client = connection.connect()) {
-            if (options.equals(PutOptions.defaults())) {
-                client.put(keyBytes, bytes); // Servers of any version can do this.
+            if (value != null) {
+                put(
+                        client,
+                        keyBytes,
+                        ArgumentText.bytes("The value", value, "give it by --file or standard input"),
+                        options);
             } else {
-                client.put(keyBytes, bytes, options);
+                putInput(client, keyBytes, options);
             }
             return ExitCode.OK;
         } catch (RefusedException e) {
@@ -109,17 +115,32 @@ final class PutCommand implements Callable<Integer> {
         return matcher.group(1);
     }
 
-    private byte[] valueBytes() throws IOException {
-        if (value != null) {
-            return ArgumentText.bytes("The value", value, "give it by --file or standard input");
+    private static void put(VarveClient client, byte[] key, byte[] bytes, PutOptions options) {
+        if (options.equals(PutOptions.defaults())) {
+            client.put(key, bytes); // Servers of any version can do this.
+        } else {
+            client.put(key, bytes, options);
         }
-        try (InputStream in = file == null || file.toString().equals("-") ? console.in() : Files.newInputStream(file)) {
-            byte[] bytes = in.readNBytes(StoreOptions.VALUE_BYTES_BOUND + 1);
-            if (bytes.length > StoreOptions.VALUE_BYTES_BOUND) {
-                throw new Failure("The value exceeds " + Sizes.show(StoreOptions.VALUE_BYTES_BOUND)
-                        + ", the highest limit of a server.");
+    }
+
+    private void putInput(VarveClient client, byte[] keyBytes, PutOptions options) throws IOException {
+        Path path = file == null || file.toString().equals("-") ? null : file;
+        try (InputStream in = path == null ? console.in() : Files.newInputStream(path)) {
+            byte[] start = in.readNBytes(HELD_BYTES_MAX + 1);
+            if (start.length <= HELD_BYTES_MAX) {
+                put(client, keyBytes, start, options);
+                return;
             }
-            return bytes;
+            long length = path != null && Files.isRegularFile(path) ? Files.size(path) : -1;
+            if (length > Integer.MAX_VALUE) {
+                throw new Failure(
+                        "The file has " + Sizes.show(length) + ". No server stores a value of 2 GiB or more.");
+            }
+            ValueSource source =
+                    path != null && length > 0 ? () -> Files.newInputStream(path) : new PipedValue(start, in);
+            try (Progress progress = Progress.ofBytes(console, "Uploading", length)) {
+                client.put(keyBytes, length > 0 ? length : -1, () -> progress.following(source.open()), options);
+            }
         }
     }
 }

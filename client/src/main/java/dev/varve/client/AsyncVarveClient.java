@@ -1,5 +1,8 @@
 package dev.varve.client;
 
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -51,6 +54,17 @@ public final class AsyncVarveClient {
     /** Does what {@link VarveClient#put(byte[], byte[], PutOptions)} does. */
     public CompletableFuture<String> put(byte[] key, byte[] value, PutOptions options) {
         return start(() -> client.put(key, value, options));
+    }
+
+    /** Does what {@link VarveClient#put(byte[], Path, PutOptions)} does. Errors of the file are unchecked here. */
+    public CompletableFuture<String> put(byte[] key, Path file, PutOptions options) {
+        return start(() -> {
+            try {
+                return client.put(key, file, options);
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
     }
 
     /** Does what {@link VarveClient#delete(byte[])} does. */

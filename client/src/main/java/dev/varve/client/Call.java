@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param name the name by which the server recognises a repetition, or null
  * @param headers further headers, such as conditions
  * @param patience the time limit for each pause in the response, or null for {@code requestTimeout}
+ * @param content is streamed in place of the body, or null
  */
 record Call(
         String method,
@@ -23,21 +24,27 @@ record Call(
         boolean write,
         @Nullable String name,
         Map<String, String> headers,
-        @Nullable Duration patience) {
+        @Nullable Duration patience,
+        Upload.@Nullable Content content) {
 
     /** A request that changes nothing. */
     static Call get(String target) {
-        return new Call("GET", target, BodyPublishers.noBody(), false, null, Map.of(), null);
+        return new Call("GET", target, BodyPublishers.noBody(), false, null, Map.of(), null, null);
     }
 
     /** A request that changes something. */
     static Call change(String method, String target, byte @Nullable [] body) {
         BodyPublisher publisher = body == null ? BodyPublishers.noBody() : BodyPublishers.ofByteArray(body);
-        return new Call(method, target, publisher, true, null, Map.of(), null);
+        return new Call(method, target, publisher, true, null, Map.of(), null, null);
+    }
+
+    /** A {@code PUT} whose body is streamed. */
+    static Call upload(String target, Upload.Content content) {
+        return new Call("PUT", target, BodyPublishers.noBody(), true, null, Map.of(), null, content);
     }
 
     Call named(@Nullable String given) {
-        return new Call(method, target, body, write, given, headers, patience);
+        return new Call(method, target, body, write, given, headers, patience, content);
     }
 
     /** Adds a header, which is left out if its value is null. */
@@ -47,11 +54,11 @@ record Call(
         }
         Map<String, String> all = new TreeMap<>(headers);
         all.put(header, value);
-        return new Call(method, target, body, write, name, all, patience);
+        return new Call(method, target, body, write, name, all, patience, content);
     }
 
     Call withPatience(Duration pause) {
-        return new Call(method, target, body, write, name, headers, pause);
+        return new Call(method, target, body, write, name, headers, pause, content);
     }
 
     /** Returns whether the request has the same effect if it is sent twice. */

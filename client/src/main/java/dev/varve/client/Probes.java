@@ -17,6 +17,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BinaryOperator;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tells a server that hangs from a request that is slow. While a response is late, a probe asks the same server for a
@@ -71,9 +73,11 @@ final class Probes {
     /**
      * Sends a request, and waits for the response as long as a health page of its server is up.
      *
-     * @throws HangException if the page is not
+     * @param page null to send no probes
+     * @param timedOut tells when to give up a request that has no timeout of its own
+     * @throws HangException if the page is not up
      */
-    <T> HttpResponse<T> send(HttpRequest request, BodyHandler<T> handler, URI page)
+    <T> HttpResponse<T> send(HttpRequest request, BodyHandler<T> handler, @Nullable URI page, BooleanSupplier timedOut)
             throws IOException, InterruptedException {
         // Not sendAsync: its futures complete in the common pool, which the program may keep busy.
         CompletableFuture<HttpResponse<T>> response = new CompletableFuture<>();
@@ -89,6 +93,11 @@ final class Probes {
                 try {
                     return response.get(quiet.toNanos(), TimeUnit.NANOSECONDS);
                 } catch (TimeoutException late) {
+                    if (timedOut.getAsBoolean()) {
+                        throw new HttpTimeoutException("request timed out");
+                    } else if (page == null) {
+                        continue;
+                    }
                     CompletableFuture<Boolean> up = probe(page);
                     CompletableFuture.anyOf(response, up).get();
                     if (!response.isDone() && !up.get()) {

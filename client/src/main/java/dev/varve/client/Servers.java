@@ -106,7 +106,8 @@ final class Servers implements AutoCloseable {
      * @param impatient whether to give up a server that hangs before the timeout; see {@link Probes}
      * @throws UnreachableException if no server can be reached
      * @throws OutcomeUnknownException if the response to a change was lost
-     * @throws InterruptedAnswerException if any other response was lost
+     * @throws InterruptedAnswerException if any other response was lost, or an upload broke off
+     * @throws java.io.UncheckedIOException if the source of an upload cannot be read
      */
     <T> Response<T> send(Call call, BodyHandler<T> handler, int first, boolean impatient) {
         String sent = secret;
@@ -131,6 +132,7 @@ final class Servers implements AutoCloseable {
         URI failed = urls.get(first);
         for (int i = 0; i < urls.size(); i++) {
             int server = (first + i) % urls.size();
+            Upload upload = call.content() == null ? null : new Upload(call.content(), waiter);
             try {
                 URI base = HostNames.reachable(urls.get(server));
                 // This request cannot go to the next server once it is sent, so the server must be known to answer.
@@ -138,9 +140,13 @@ final class Servers implements AutoCloseable {
                     avoid(server);
                     continue;
                 }
-                HttpRequest request = request(base, call, sent);
-                HttpResponse<T> response = impatient
-                        ? probes.send(request, timed, healthPage(base, call))
+                HttpRequest request = request(base, call, upload, sent);
+                HttpResponse<T> response = impatient || upload != null
+                        ? probes.send(
+                                request,
+                                timed,
+                                impatient ? healthPage(base, call) : null,
+                                () -> upload != null && upload.isStalled(patience))
                         : waiter.send(http, request, timed);
                 preferred = server;
                 reached = true;
@@ -151,11 +157,12 @@ final class Servers implements AutoCloseable {
                 failed = urls.get(server);
             } catch (Probes.HangException e) {
                 avoid(server);
-                throw lost(call, String.valueOf(e.getMessage()), e);
+                throw lost(call, upload, String.valueOf(e.getMessage()), e);
             } catch (HttpTimeoutException e) {
                 avoid(server);
                 throw lost(
                         call,
+                        upload,
                         "no answer, or no more of it, within "
                                 + options.requestTimeout().toMillis() + " ms",
                         e);
@@ -165,10 +172,14 @@ final class Servers implements AutoCloseable {
                     unreachable = e;
                     continue;
                 }
-                throw lost(call, "the connection broke", e);
+                throw lost(call, upload, "the connection broke", e);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
-                throw lost(call, "interrupted", e);
+                throw lost(call, upload, "interrupted", e);
+            } finally {
+                if (upload != null) {
+                    upload.closeSource();
+                }
             }
         }
         throw new UnreachableException(unreachable(failed, unreachable), unreachable);
@@ -182,7 +193,11 @@ final class Servers implements AutoCloseable {
         return URI.create(base + (call.write() ? Routes.LIVEZ : Routes.READYZ));
     }
 
-    private static VarveException lost(Call call, String what, Exception cause) {
+    private static VarveException lost(Call call, @Nullable Upload upload, String what, Exception cause) {
+        if (upload != null && !upload.abort()) {
+            return new InterruptedAnswerException(
+                    call + ": " + what + " before the whole value was sent; nothing was stored.", cause);
+        }
         return call.write()
                 ? new OutcomeUnknownException(
                         call + ": " + what + " after the request was sent; it may or may not have been applied. "
@@ -220,7 +235,7 @@ final class Servers implements AutoCloseable {
         try {
             // Without the secret, which must not be sent without TLS.
             HttpRequest request =
-                    request(HostNames.reachable(ServerUrls.withoutTls(server)), Call.get(Routes.LIVEZ), null);
+                    request(HostNames.reachable(ServerUrls.withoutTls(server)), Call.get(Routes.LIVEZ), null, null);
             // Servers with TLS respond to a plain request with status 400.
             return waiter.send(http, request, BodyHandlers.discarding()).statusCode() != 400;
         } catch (IOException e) {
@@ -231,10 +246,13 @@ final class Servers implements AutoCloseable {
         }
     }
 
-    private HttpRequest request(URI base, Call call, @Nullable String secret) {
-        HttpRequest.Builder request = HttpRequest.newBuilder(URI.create(base + call.target()))
-                .timeout(options.requestTimeout())
-                .method(call.method(), call.body());
+    private HttpRequest request(URI base, Call call, @Nullable Upload upload, @Nullable String secret) {
+        HttpRequest.BodyPublisher body = upload == null ? call.body() : upload.publisher();
+        HttpRequest.Builder request =
+                HttpRequest.newBuilder(URI.create(base + call.target())).method(call.method(), body);
+        if (upload == null) { // An upload may take any time while it makes progress.
+            request.timeout(options.requestTimeout());
+        }
         if (secret != null) {
             request.header("Authorization", "Bearer " + secret);
         }
@@ -242,7 +260,7 @@ final class Servers implements AutoCloseable {
         if (call.name() != null) {
             request.header(Headers.IDEMPOTENCY_KEY, call.name());
         }
-        if (call.body().contentLength() >= ASK_FIRST_BYTES) {
+        if (body.contentLength() < 0 || body.contentLength() >= ASK_FIRST_BYTES) {
             request.expectContinue(true);
         }
         return request.build();

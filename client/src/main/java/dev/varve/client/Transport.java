@@ -2,6 +2,7 @@ package dev.varve.client;
 
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ReceivedProblem;
+import java.io.UncheckedIOException;
 import java.net.URI;
 import java.net.http.HttpHeaders;
 import java.net.http.HttpResponse;
@@ -118,6 +119,11 @@ final class Transport implements AutoCloseable {
         return servers.next(server);
     }
 
+    /** Sends the next requests to another server than this one, if there is another one. */
+    void avoid(int server) {
+        servers.avoid(server);
+    }
+
     /** Returns whether any server has ever responded. Its address is then right, and it may come back. */
     boolean wasReached() {
         return servers.wereReached();
@@ -232,6 +238,8 @@ final class Transport implements AutoCloseable {
                 return sendOnce(call, onSuccess, servers.preferred(), spare > 0);
             } catch (VarveException e) {
                 failure = e;
+            } catch (UncheckedIOException e) { // The source of an upload has failed.
+                throw lost == null ? e : lost;
             }
             if (attempt == 0) {
                 failedAt = nanoTime();

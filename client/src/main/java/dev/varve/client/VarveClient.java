@@ -7,11 +7,17 @@ import dev.varve.protocol.Headers;
 import dev.varve.protocol.QueryParameters;
 import dev.varve.protocol.RequestTarget;
 import dev.varve.protocol.Routes;
+import java.io.IOException;
 import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.net.URI;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.util.List;
 import java.util.regex.Matcher;
@@ -20,7 +26,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A client of one server, or of several servers with the same data. Its calls block; those of {@link #async} do not.
- * Any number of threads may use it. Keys must have at least one byte. Every failure is a {@link VarveException}.
+ * Any number of threads may use it. Keys must have at least one byte. Every failure is a {@link VarveException},
+ * except that files and streams fail with an {@link IOException}.
  */
 public final class VarveClient implements AutoCloseable {
 
@@ -80,6 +87,30 @@ public final class VarveClient implements AutoCloseable {
         }
     }
 
+    /**
+     * Opens a value of any size, or returns null if the key does not exist. Close the stream.
+     *
+     * @throws RefusedException with the code {@code wrong-type} if the key holds a collection
+     */
+    public @Nullable ValueStream open(byte[] key) {
+        try {
+            return open(Routes.KEY, key);
+        } catch (RefusedException e) {
+            if (!e.code().equals(ErrorCode.NO_SUCH_ROUTE.code())) {
+                throw e;
+            }
+            return open(Routes.READ, key); // The first version has only this route.
+        }
+    }
+
+    private @Nullable ValueStream open(String route, byte[] key) {
+        try {
+            return new ValueStream(transport, Call.get(target(route, key)));
+        } catch (NotFoundException missing) {
+            return null;
+        }
+    }
+
     /** Returns a key with its value, its revision and the time that it has left, or null if the key does not exist. */
     public @Nullable Entry getEntry(byte[] key) {
         return refresh(new Entry(key, new byte[0]));
@@ -128,11 +159,53 @@ public final class VarveClient implements AutoCloseable {
      * @throws ConditionFailedException if the condition does not hold
      */
     public String put(byte[] key, byte[] value, PutOptions options) {
+        return put(Call.change("PUT", putTarget(key, options), requireNonNull(value, "value")), options);
+    }
+
+    /** Like {@link #put(byte[], Path, PutOptions)}, without expiry or condition. */
+    public String put(byte[] key, Path file) throws IOException {
+        return put(key, file, PutOptions.defaults());
+    }
+
+    /**
+     * Stores the content of a regular file, as {@link #put(byte[], long, ValueSource, PutOptions)} does. The file must
+     * not change meanwhile.
+     */
+    public String put(byte[] key, Path file, PutOptions options) throws IOException {
+        BasicFileAttributes attributes = Files.readAttributes(file, BasicFileAttributes.class);
+        if (!attributes.isRegularFile()) { // A pipe would give a second attempt other bytes.
+            throw new FileSystemException(file.toString(), null, "not a regular file");
+        }
+        return put(key, attributes.size(), () -> Files.newInputStream(file), options);
+    }
+
+    /**
+     * Stores a value atomically, without holding it in memory. It is durable when this method returns. The request
+     * timeout limits each pause of the server, and not the whole upload.
+     *
+     * @param length the length in bytes, or -1 if it is unknown
+     * @return the revision of the key
+     * @throws IOException if the source fails, or has another length. Nothing was stored
+     * @throws ConditionFailedException if the condition does not hold
+     */
+    public String put(byte[] key, long length, ValueSource value, PutOptions options) throws IOException {
+        Upload.Content content = new Upload.Content(requireNonNull(value, "value"), length);
+        try {
+            return put(Call.upload(putTarget(key, options), content), options);
+        } catch (UncheckedIOException e) {
+            throw requireNonNull(e.getCause());
+        }
+    }
+
+    private static String putTarget(byte[] key, PutOptions options) {
         Duration ttl = options.ttl();
-        RequestTarget target = new RequestTarget(target(Routes.KEY, key))
-                .with(QueryParameters.TTL, ttl == null ? null : EntryJson.ttlText(ttl));
-        return write(Call.change("PUT", target.text(), requireNonNull(value, "value"))
-                .with("If-None-Match", options.ifAbsent() ? "*" : null)
+        return new RequestTarget(target(Routes.KEY, key))
+                .with(QueryParameters.TTL, ttl == null ? null : EntryJson.ttlText(ttl))
+                .text();
+    }
+
+    private String put(Call call, PutOptions options) {
+        return write(call.with("If-None-Match", options.ifAbsent() ? "*" : null)
                 .with("If-Match", ifMatch(options.ifMatch())));
     }
 

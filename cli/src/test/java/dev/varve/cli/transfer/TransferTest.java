@@ -482,7 +482,7 @@ class TransferTest {
         assertThat(varve("import", lines.toString())).isEqualTo(ExitCode.OK);
         assertThat(server.entries.get("c".getBytes(UTF_8))).hasSize(12 << 20);
         assertThat(varve("put", "k", "--file", in.resolve("large").toString())).isEqualTo(ExitCode.FAILED);
-        assertThat(shell.err()).contains("64.0 MiB");
+        assertThat(shell.err()).contains("3.0 GiB", "No server stores");
     }
 
     @Test
