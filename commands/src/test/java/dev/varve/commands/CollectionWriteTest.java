@@ -24,6 +24,7 @@ import java.math.BigDecimal;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.ToLongFunction;
@@ -153,6 +154,41 @@ final class CollectionWriteTest {
     private void assertRefused(Answer answer, String words) {
         assertThat(answer.failure).hasMessageContaining(words);
         assertThat(answer.failure).extracting(StoreException::kind).isEqualTo(StoreException.Kind.TOO_LARGE);
+    }
+
+    // ---- Chunked strings ----
+
+    @Test
+    void anEditOfAChunkedStringReadsAndWritesOneChunk() {
+        change(view -> view.createChunked(A).write(0, bytes("x".repeat(1 << 20))));
+        log.rowReads = 0;
+
+        Answer edit = submit(Commands.transact(new Operation.WriteAt(A, 500_000, ONE)));
+
+        assertThat(pool.size()).isZero();
+        settle();
+        assertThat(edit.results.getFirst().number()).isEqualTo(1 << 20);
+        assertThat(log.rowReads).isOne();
+        assertThat(frames().payload().remaining()).isLessThan(10 << 10);
+    }
+
+    @Test
+    void aConditionComparesTheZerosOfAChunkedStringToo() {
+        byte[] value = new byte[30_000];
+        value[10_000] = 1;
+        change(view -> view.createChunked(A).write(0, value));
+        ToLongFunction<byte[]> failed = expected -> done(Commands.transact(
+                        List.of(new Condition.ValueIs(A, expected)), List.of(new Operation.Set(B, ONE))))
+                .failedCondition;
+
+        assertThat(log.rows).hasSize(1);
+        assertThat(failed.applyAsLong(value)).isNegative();
+        assertThat(failed.applyAsLong(Arrays.copyOf(value, 29_999))).isZero();
+        for (int offset : new int[] {0, 9_999, 10_000, 10_001, 29_999}) {
+            byte[] other = value.clone();
+            other[offset] ^= 1;
+            assertThat(failed.applyAsLong(other)).as("offset %d", offset).isZero();
+        }
     }
 
     // ---- Reads and waits ----

@@ -82,6 +82,25 @@ class MaxLevelTest {
     }
 
     @Test
+    void onlyAStringBeyondTheLimitForValuesNeedsTheLevelOfChunks() throws IOException {
+        try (VarveServer server = start(ClusterLevel.MORE_REDIS);
+                RedisSocket redis = redis(server)) {
+            assertThat(redis.call("SETRANGE", "a", "99999", "x")).isEqualTo(":100000");
+            assertThat(redis.call("SETBIT", "a", "4000000000", "1")).contains("level 9", "--max-level 8");
+        }
+        try (VarveServer server = start(ClusterLevel.HIGHEST);
+                RawClient client = new RawClient(server.httpAddress());
+                RedisSocket redis = redis(server)) {
+            assertThat(redis.call("APPEND", "a", "y")).isEqualTo(":100001");
+            assertThat(send(client, "GET /v1/cluster", "").text()).contains("\"level\":8,");
+
+            assertThat(redis.call("SETBIT", "a", "4000000000", "1")).isEqualTo(":0");
+            assertThat(send(client, "GET /v1/cluster", "").text()).contains("\"level\":9,");
+            assertThat(redis.call("GETRANGE", "a", "99999", "100000")).isEqualTo("$2 xy");
+        }
+    }
+
+    @Test
     @Tag("proof")
     void oneNodeKeepsTheLevelOfItsCluster() throws IOException {
         AtomicInteger maxLevel = new AtomicInteger();

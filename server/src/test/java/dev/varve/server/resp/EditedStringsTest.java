@@ -9,7 +9,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
-/** Strings that one script, transaction or pipeline changes many times. */
+/** Strings that one script, transaction or pipeline changes many times, and long ones that edits store in chunks. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class EditedStringsTest extends WaitingFixture {
 
@@ -74,6 +74,57 @@ class EditedStringsTest extends WaitingFixture {
         for (int i = 0; i < reads.length; i++) {
             assertThat(next(other)).isEqualTo(i < 2 ? ":1" : ":0");
         }
+    }
+
+    @Test
+    void aBitmapHasTheOffsetsOfRedis() throws Exception {
+        assertThat(call(other, "SETBIT ids 4294967295 1")).isEqualTo(":0");
+        assertThat(call(other, "SETBIT ids 70000000 1")).isEqualTo(":0");
+        assertThat(call(other, "RENAME ids seen")).isEqualTo("+OK");
+
+        assertThat(call(other, "TYPE seen")).isEqualTo("+string");
+        assertThat(call(other, "STRLEN seen")).isEqualTo(":" + (512 << 20));
+        assertThat(call(other, "BITCOUNT seen")).isEqualTo(":2");
+        assertThat(call(other, "BITPOS seen 1 70000001 -1 BIT")).isEqualTo(":4294967295");
+        assertThat(call(other, "BITPOS seen 0 70000000 -1 BIT")).isEqualTo(":70000001");
+        assertThat(call(other, "HLEN seen")).startsWith("-WRONGTYPE");
+        assertThat(call(other, "APPEND seen x")).contains("--max-string-bytes");
+        for (String whole : List.of("MGET seen", "GETDEL seen", "DUMP seen", "GETSET seen x")) {
+            assertThat(call(other, whole)).as(whole).startsWith("-ERR").contains("--max-value-bytes");
+        }
+        assertThat(call(other, "GETBIT seen 70000000")).isEqualTo(":1");
+    }
+
+    /** The sources end in different parts of the result. */
+    @Test
+    void bitopCombinesPlainAndChunkedSourcesAndMayReplaceOne() throws Exception {
+        String script = """
+                redis.call('set', 'plain', string.rep('\\3', 200000))
+                redis.call('del', 'chunked')
+                redis.call('setrange', 'chunked', 150000, string.rep('\\5', 150000))
+                redis.call('bitop', ARGV[1], 'chunked', 'plain', 'chunked')
+                local function run(byte, length) return string.rep(string.char(tonumber(byte)), length) end
+                return redis.call('get', 'chunked') == run(ARGV[2], 150000) .. run(ARGV[3], 50000) .. run(ARGV[4], 100000)""";
+
+        for (String row : List.of(
+                "AND 0 1 0", "OR 3 7 5", "XOR 3 6 5", "DIFF 3 2 0", "DIFF1 0 4 5", "ANDOR 0 1 0", "ONE 3 6 5")) {
+            String[] words = row.split(" ", -1);
+            assertThat(other.call("EVAL", script, "0", words[0], words[1], words[2], words[3]))
+                    .as(row)
+                    .isEqualTo(":1");
+        }
+    }
+
+    @Test
+    void aStringKeepsItsDeadlineWhenItBecomesChunked() throws Exception {
+        call(other, "SET kept a EXAT 4000000000");
+        call(other, "SETRANGE kept 99999 z");
+        other.call(
+                "EVAL", "redis.call('set', 'brief', 'a', 'px', 20) redis.call('setrange', 'brief', 99999, 'z')", "0");
+
+        assertThat(call(other, "EXPIRETIME kept")).isEqualTo(":4000000000");
+        assertThat(call(other, "GETRANGE kept 0 0")).isEqualTo("a");
+        until("the other key has expired", () -> call(other, "DBSIZE").equals(":1"));
     }
 
     @Test
