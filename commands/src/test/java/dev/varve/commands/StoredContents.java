@@ -51,9 +51,7 @@ record StoredContents(Map<Byte, Stored> keys, long strayRows) {
 
     private static String text(ChunkedString string) {
         string.rows().forEach(row -> {
-            assertThat(row.value()[row.length() - 1])
-                    .as("the last byte of a chunk")
-                    .isNotZero();
+            assertThat(row.value()).as("a stored chunk").isNotEqualTo(new byte[row.length()]);
             return true;
         });
         return SequencerModel.text(string.read(0, string.length()));

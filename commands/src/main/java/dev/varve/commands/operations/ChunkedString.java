@@ -6,19 +6,19 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A long string whose bytes are {@link Rows}, so that a small edit reads and writes one chunk. Missing chunks and the
- * missing ends of chunks are zeros. Numbers are big-endian.
+ * A long string whose bytes are {@link Rows}, so that a small edit reads and writes one chunk. Missing chunks are
+ * zeros, and {@link Chunks} encodes the others. Numbers are big-endian.
  *
  * <pre>
  * fields = length:u64 shift:u8
- * row    = 01 index:u32  ->  1 to 2^shift bytes, from the offset index * 2^shift on
+ * row    = 01 index:u32  ->  the 2^shift bytes, from the offset index * 2^shift on
  * </pre>
  */
 public record ChunkedString(Rows rows) {
 
     private static final byte CHUNK = 1;
     private static final int FIELDS_BYTES = Long.BYTES + 1;
-    private static final int SHIFT_MAX = 26;
+    private static final int SHIFT_MAX = 16;
 
     /** A read looks up at most this many chunks one by one. Unlike a cursor, that needs no thread of the read pool. */
     private static final int LOOKUPS_MAX = 16;
@@ -64,17 +64,9 @@ public record ChunkedString(Rows rows) {
         return ByteBuffer.allocate(1 + Integer.BYTES).put(CHUNK).putInt(index).array();
     }
 
-    /** Copies a part of an array without the zeros at its end. An empty result needs no row. */
+    /** Returns the row for a chunk, which is a part of an array. An empty result needs no row. */
     public static byte[] withoutEndZeros(byte[] bytes, int from, int to) {
-        return Arrays.copyOfRange(bytes, from, endOfData(bytes, from, to));
-    }
-
-    private static int endOfData(byte[] bytes, int from, int to) {
-        int end = to;
-        while (end > from && bytes[end - 1] == 0) {
-            end--;
-        }
-        return end;
+        return Arrays.copyOfRange(bytes, from, Chunks.endOfData(bytes, from, to));
     }
 
     public int length() {
@@ -101,10 +93,7 @@ public record ChunkedString(Rows rows) {
     /** Returns a new array with a part of the string. Zeros follow the string's end. */
     public byte[] read(int offset, int length) {
         byte[] part = new byte[length];
-        scan(offset, offset + length, (at, bytes, from, to) -> {
-            System.arraycopy(bytes, from, part, at - offset, to - from);
-            return true;
-        });
+        scan(offset, offset + length, Chunks.copyingInto(part, offset));
         return part;
     }
 
@@ -115,12 +104,12 @@ public record ChunkedString(Rows rows) {
         }
         int[] equalBytes = {0};
         scan(0, value.length, (at, bytes, from, to) -> {
-            boolean isEqual = endOfData(value, equalBytes[0], at) == equalBytes[0]
+            boolean isEqual = Chunks.endOfData(value, equalBytes[0], at) == equalBytes[0]
                     && Arrays.equals(bytes, from, to, value, at, at + to - from);
             equalBytes[0] = isEqual ? at + to - from : -1;
             return isEqual;
         });
-        return equalBytes[0] >= 0 && endOfData(value, equalBytes[0], value.length) == equalBytes[0];
+        return equalBytes[0] >= 0 && Chunks.endOfData(value, equalBytes[0], value.length) == equalBytes[0];
     }
 
     /** Visits the stored bytes from one offset (inclusive) to another (exclusive), in order. All others are zeros. */
@@ -150,10 +139,7 @@ public record ChunkedString(Rows rows) {
 
     private boolean visit(int index, byte @Nullable [] chunk, int from, int to, Visitor visitor) {
         int start = index << shift();
-        int skipped = Math.max(0, from - start);
-        return chunk == null
-                || skipped >= chunk.length
-                || visitor.visit(start + skipped, chunk, skipped, Math.min(chunk.length, to - start));
+        return chunk == null || Chunks.visit(chunk, start, Math.max(0, from - start), to - start, visitor);
     }
 
     // ---- Changing ----
@@ -179,25 +165,17 @@ public record ChunkedString(Rows rows) {
             int end = next + Math.min(to - next, chunkBytes - within);
             byte[] suffix = suffix(at >> shift());
             byte[] draft = rows.draft(suffix);
-            if (draft != null && keepsLength(draft, within + end - next, bytes[end - 1])) {
-                System.arraycopy(bytes, next, draft, within, end - next);
-            } else {
+            if (draft == null || !Chunks.editInPlace(draft, within, bytes, next, end)) {
                 replace(suffix, at - within < formerLength ? rows.get(suffix) : null, within, bytes, next, end);
             }
             next = end;
         }
     }
 
-    private static boolean keepsLength(byte[] chunk, int editEnd, byte lastByte) {
-        return editEnd < chunk.length || (editEnd == chunk.length && lastByte != 0);
-    }
-
     /** Sets a chunk to an edited copy of its former bytes. */
     private void replace(byte[] suffix, byte @Nullable [] former, int within, byte[] bytes, int from, int to) {
         byte[] base = former == null ? NOTHING : former;
-        byte[] chunk = Arrays.copyOf(base, Math.max(base.length, within + to - from));
-        System.arraycopy(bytes, from, chunk, within, to - from);
-        chunk = chunk[chunk.length - 1] == 0 ? withoutEndZeros(chunk, 0, chunk.length) : chunk;
+        byte[] chunk = Chunks.edited(base, within, bytes, from, to);
         if (Arrays.equals(chunk, base)) {
             return;
         } else if (former == null) {

@@ -102,12 +102,12 @@ class EditedStringsTest extends WaitingFixture {
                 redis.call('set', 'plain', string.rep('\\3', 200000))
                 redis.call('del', 'chunked')
                 redis.call('setrange', 'chunked', 150000, string.rep('\\5', 150000))
-                redis.call('bitop', ARGV[1], 'chunked', 'plain', 'chunked')
+                redis.call('bitop', ARGV[1], 'chunked', 'chunked', 'plain')
                 local function run(byte, length) return string.rep(string.char(tonumber(byte)), length) end
                 return redis.call('get', 'chunked') == run(ARGV[2], 150000) .. run(ARGV[3], 50000) .. run(ARGV[4], 100000)""";
 
         for (String row : List.of(
-                "AND 0 1 0", "OR 3 7 5", "XOR 3 6 5", "DIFF 3 2 0", "DIFF1 0 4 5", "ANDOR 0 1 0", "ONE 3 6 5")) {
+                "AND 0 1 0", "OR 3 7 5", "XOR 3 6 5", "DIFF 0 4 5", "DIFF1 3 2 0", "ANDOR 0 1 0", "ONE 3 6 5")) {
             String[] words = row.split(" ", -1);
             assertThat(other.call("EVAL", script, "0", words[0], words[1], words[2], words[3]))
                     .as(row)
