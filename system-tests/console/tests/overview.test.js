@@ -48,6 +48,7 @@ test('Overview warns of an unfinished move from Redis', async ({ server, open })
   const state = '@redis-db/move/all//slots';
   await server.put(state, 'a position');
   await server.put('@redis-db/move/all//finished', 'finished');
+  await server.put('@redis-db/move/all//replica-1f', 'b:6379 a:6379 id');
   const page = await open();
   const finding = page.locator('.finding', { hasText: 'A move from Redis is not finished' });
   assert.equal(await finding.locator('code').innerText(), 'varve import --follow');

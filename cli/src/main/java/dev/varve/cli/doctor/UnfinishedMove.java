@@ -22,7 +22,7 @@ final class UnfinishedMove {
         RangeQuery state = RangeQuery.prefix(Move.STATE_PREFIX.getBytes(StandardCharsets.US_ASCII));
         try (RangeReader keys = client.staleEntries(state.withKeysOnly())) {
             Listed key = keys.nextListed();
-            while (key != null && Move.isFinishedMark(key.key())) {
+            while (key != null && Move.isMark(key.key())) {
                 key = keys.nextListed();
             }
             if (key == null) {

@@ -88,7 +88,7 @@ final class CommandImport {
     }
 
     private int follow(Move move) {
-        Following following = new Following(move, source.address(console), source.connector(console, connection));
+        Following following = source.following(move, console, connection);
         try (Interruption _ = new Interruption(() -> sayWhereItStands(move));
                 SwitchSignal _ = new SwitchSignal(() -> finishAtSignal(following))) {
             following.run();

@@ -219,7 +219,7 @@ public final class ExportCommand implements Callable<Integer> {
                                 + " meant, export as a user who may read " + Move.STATE_PREFIX + ".",
                         bytes::say);
             }
-            return !Move.isFinishedMark(listed.key());
+            return !Move.isMark(listed.key());
         });
         try {
             exporter.run(range.query(keys, start, end), sink);

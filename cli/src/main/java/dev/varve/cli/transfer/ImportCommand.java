@@ -229,8 +229,8 @@ public final class ImportCommand implements Callable<Integer> {
         isDone &= leaveOut.report(console, losses);
         if (!isDone || result.refused() > 0 || !items.isWhole()) {
             return ExitCode.FAILED;
-        } else if (end != null && move.mirrors()) {
-            end.markFinished();
+        } else if (end != null) {
+            end.recordSuccess();
         }
         return ExitCode.OK;
     }

@@ -6,17 +6,20 @@ import dev.varve.cli.Failure;
 import dev.varve.cli.Printable;
 import dev.varve.cli.Progress;
 import dev.varve.client.Keys;
+import dev.varve.client.RefusedException;
 import dev.varve.client.VarveException;
 import dev.varve.transfer.InvalidOptionException;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.compare.Surplus;
 import dev.varve.transfer.follow.Move;
+import dev.varve.transfer.follow.StoredReplicas;
 import dev.varve.transfer.importer.Importer;
 import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.redis.RedisConnection;
 import dev.varve.transfer.redis.RedisFunctions;
+import dev.varve.transfer.redis.RedisSource;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Optional;
@@ -34,6 +37,9 @@ final class ImportEnd implements AutoCloseable {
     /** Null if Varve had no keys in the scope, so that none can be surplus. */
     private final @Nullable Surplus surplus;
 
+    /** Null for a file. */
+    private final @Nullable StoredReplicas replicas;
+
     private int libraries;
 
     /** The number of surplus keys; null if they were not counted. */
@@ -44,6 +50,7 @@ final class ImportEnd implements AutoCloseable {
         this.move = move;
         this.console = move.console();
         this.source = source;
+        this.replicas = source instanceof RedisSource redis ? rememberReplicas(move, redis) : null;
         boolean hasKeys = move.varve().hasAny(move.scope().ranges(false));
         this.surplus = hasKeys || move.options().mirrors()
                 ? new Surplus(move.scope(), MoveContext.temporaryDirectory(), MoveContext.CLOCK)
@@ -51,6 +58,21 @@ final class ImportEnd implements AutoCloseable {
         if (move.options().resp().isGiven()) {
             move.port().connect().close(); // A wrong address shows before the long import.
         }
+    }
+
+    /** An import without {@code --follow} needs no right to the state of moves, so a refusal only warns. */
+    private static StoredReplicas rememberReplicas(MoveContext move, RedisSource redis) {
+        StoredReplicas replicas = new StoredReplicas(
+                move.client(), move.port(), move.outage(), move.scope().mapping(), redis.promotions());
+        replicas.load();
+        try {
+            replicas.save();
+        } catch (RefusedException e) {
+            move.console()
+                    .say(Printable.line("Varve cannot remember the replicas of Redis, so a repeated import would"
+                            + " not notice one that was promoted. " + ErrorMessage.of(e)));
+        }
+        return replicas;
     }
 
     /** Returns the source that the importer must read. */
@@ -153,8 +175,20 @@ final class ImportEnd implements AutoCloseable {
         return true;
     }
 
-    /** Lets the target refuse the same command after the switch. The import has succeeded, so a failure only warns. */
-    void markFinished() {
+    /** Updates what the target knows for later imports. This import has succeeded, so a failure only warns. */
+    void recordSuccess() {
+        if (move.options().mirrors()) {
+            markFinished();
+        }
+        try {
+            Optional.ofNullable(replicas).ifPresent(StoredReplicas::delete);
+        } catch (VarveException e) {
+            console.say(Printable.line("Varve still remembers the replicas of Redis. " + ErrorMessage.of(e)));
+        }
+    }
+
+    /** Lets the target refuse the same command after the switch. */
+    private void markFinished() {
         try {
             Move.markFinished(move.client(), move.outage(), move.scope().mapping());
         } catch (InvalidOptionException | VarveException e) {

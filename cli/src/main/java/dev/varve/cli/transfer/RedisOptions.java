@@ -3,8 +3,11 @@ package dev.varve.cli.transfer;
 import dev.varve.cli.ArgumentText;
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Usage;
+import dev.varve.transfer.redis.Promotions;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisSource;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -24,12 +27,20 @@ final class RedisOptions {
                     + " the prefix @redis-db/3/.")
     private boolean allDatabases;
 
+    @Option(
+            names = "--ask-replica",
+            paramLabel = "HOST:PORT",
+            split = ",",
+            description = "Redis: if this replica has left its master, log in to it with the password of the source,"
+                    + " and see whether it was promoted.")
+    private List<String> replicas = new ArrayList<>();
+
     @Mixin
     private RedisTlsOptions tls = new RedisTlsOptions();
 
     /** Whether any option was given. */
     boolean isGiven() {
-        return match != null || allDatabases || tls.isGiven();
+        return match != null || allDatabases || !replicas.isEmpty() || tls.isGiven();
     }
 
     /**
@@ -47,6 +58,10 @@ final class RedisOptions {
     /** The pattern of the keys; null for all. */
     byte @Nullable [] match() {
         return match == null ? null : ArgumentText.bytes("The pattern", match, "write ? for each byte beyond ASCII");
+    }
+
+    Promotions promotions(RedisAddress address, RedisSource.Connector connector) {
+        return new Promotions(connector, address, replicas);
     }
 
     /** Returns what opens connections to Redis, and to the other nodes of its cluster. */

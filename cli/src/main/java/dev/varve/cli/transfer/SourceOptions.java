@@ -17,6 +17,8 @@ import dev.varve.transfer.dump.RdbSource;
 import dev.varve.transfer.dump.RedisFiles;
 import dev.varve.transfer.files.DirectorySource;
 import dev.varve.transfer.files.ZipSource;
+import dev.varve.transfer.follow.Following;
+import dev.varve.transfer.follow.Move;
 import dev.varve.transfer.follow.Scope;
 import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
@@ -149,8 +151,8 @@ final class SourceOptions {
             return snapshot(console, prefixBytes);
         }
         if (redis.isGiven()) {
-            throw new Usage("--match, --all-databases, --redis-tls-cert, --redis-tls-key and --redis-tls-name are for"
-                    + " Redis, not for files.");
+            throw new Usage("--match, --all-databases, --ask-replica, --redis-tls-cert, --redis-tls-key and"
+                    + " --redis-tls-name are for Redis, not for files.");
         }
         Path path = Path.of(source);
         boolean isDirectory = !source.equals("-") && Files.isDirectory(path);
@@ -180,9 +182,11 @@ final class SourceOptions {
     private Source redis(Console console, ConnectionOptions connection, Duration wait, byte[] prefixBytes) {
         requireNoFormat();
         RedisAddress address = address(console);
+        RedisSource.Connector connector = redis.connector(address, connection);
         return new RedisSource(
                 address,
-                redis.connector(address, connection),
+                connector,
+                redis.promotions(address, connector),
                 redis.match(),
                 redis.allDatabases(address),
                 prefixBytes,
@@ -275,8 +279,10 @@ final class SourceOptions {
         return RedisAddress.parse(source, console.environment().get("REDISCLI_AUTH"));
     }
 
-    RedisSource.Connector connector(Console console, ConnectionOptions connection) {
-        return redis.connector(address(console), connection);
+    Following following(Move move, Console console, ConnectionOptions connection) {
+        RedisAddress address = address(console);
+        RedisSource.Connector connector = redis.connector(address, connection);
+        return new Following(move, address, connector, redis.promotions(address, connector));
     }
 
     /** Returns what the commands of a Redis or of its log may change. */

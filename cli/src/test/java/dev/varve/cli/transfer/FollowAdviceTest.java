@@ -124,6 +124,28 @@ class FollowAdviceTest extends AdviceFixture {
         assertThat(call(redis, "INFO stats")).contains("sync_full:0\r");
     }
 
+    /** The replica joins while the move runs, and is promoted without taking a write. */
+    @Test
+    @Follows({"with the password of the source, add --ask-replica", "--ask-replica takes HOST:PORT"})
+    void aReplicaThatHasLeftGetsThePasswordOnlyWhenItIsNamed() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        Import moving = new Import(as("", redis)).following();
+        RedisAddress replica = startReplicaOf(redis);
+        String place = "127.0.0.1:" + replica.port();
+        do {
+            works("range --prefix @redis-db/move/ -o json");
+        } while (!said().contains(place));
+        send(replica, "REPLICAOF NO ONE", "CONFIG RESETSTAT");
+        awaitDeparture(replica, redis);
+        moving.stop();
+        assertThat(moving.ends(ExitCode.FAILED)).contains("add --ask-replica " + place + ". ");
+        assertThat(call(replica, "INFO stats")).contains("total_connections_received:1\r");
+
+        fails("import " + as("", redis) + " --follow --ask-replica redis://" + place);
+        assertThat(new Import(as("", redis), "--ask-replica", place).following().finish())
+                .contains("was promoted. Varve will not get its writes.");
+    }
+
     @Test
     @Follows("which this import does not read. Use --all-databases.")
     void aKeyFromAnotherDatabaseLeadsToAMoveOfAll() throws Exception {

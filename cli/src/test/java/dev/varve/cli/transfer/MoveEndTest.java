@@ -2,6 +2,7 @@ package dev.varve.cli.transfer;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Shell;
@@ -71,6 +72,47 @@ class MoveEndTest extends FollowFixture {
         send(master, "SET last 1", "WAIT 1 0");
         new Import(as("", replica)).following().finish();
         assertThat(stored()).containsOnlyKeys("early", "copied", "late", "last");
+    }
+
+    @Test
+    void theReplicasOfAFailedImportAreNeitherDataNorAnUnfinishedMove() throws Exception {
+        RedisAddress master = startRedis(NO_DELAY);
+        send(master, "SELECT 3", "SET other 1");
+        RedisAddress replica = startReplicaOf(master);
+        run(ExitCode.FAILED, "import", as("", master));
+        run(ExitCode.OK, "export", "-");
+        assertThat(shell.out()).isEmpty();
+        shell.run("doctor", "-o", "json", "--url", url(server));
+        assertThat(shell.out()).contains("findings").doesNotContain("unfinished-move");
+
+        send(replica, "REPLICAOF NO ONE");
+        awaitDeparture(replica, master);
+        run(ExitCode.OK, "import", as("", startRedis()));
+        run(ExitCode.FAILED, "import", as("", master), "--all-databases");
+        assertThat(shell.err()).contains("has lost 1 replica");
+    }
+
+    @Test
+    void aUserWhoMayNotStoreTheReplicasIsWarned() throws Exception {
+        RedisAddress master = startRedis(NO_DELAY);
+        startReplicaOf(master);
+        becomeUserOf("app:");
+        run(ExitCode.OK, "import", as("", master), "--prefix", "app:");
+        assertThat(shell.err()).contains("cannot remember the replicas");
+    }
+
+    @Test
+    void aContinuedMoveFromAnOlderRedisDoubtsNoStreams() throws Exception {
+        assumeFalse(hasInexactStreams(), "redis-server is 8.2 or later");
+        RedisAddress redis = startRedis(NO_DELAY);
+        try (Tripwire wire = new Tripwire(redis.port(), "commandstats", () -> send(redis, "INCR late"))) {
+            String source = wire.repeating().url().replace("http://", "redis://:s3cret@");
+            Import moving = new Import(source).following();
+            moving.stop();
+            assertThat(moving.ends(ExitCode.FAILED)).contains("add --leave-out writes");
+            assertThat(new Import(source, "--leave-out", "writes").following().finish())
+                    .doesNotContain("stream", "Copied");
+        }
     }
 
     @Test

@@ -47,6 +47,10 @@ class MoveOnShardsTest extends FollowFixture {
 
     @Override
     VarveServer serve(String name) {
+        return startNodes(ClusterLevel.MORE_REDIS);
+    }
+
+    private VarveServer startNodes(int levelMax) {
         Map<String, ClusterSettings.Address> peers = new LinkedHashMap<>();
         try {
             for (String node : List.of("n1", "n2", "n3")) {
@@ -56,13 +60,14 @@ class MoveOnShardsTest extends FollowFixture {
             throw new UncheckedIOException(e);
         }
         peers.keySet().stream()
-                .map(node -> CompletableFuture.runAsync(() -> startNode(node, peers), Thread::startVirtualThread))
+                .map(node ->
+                        CompletableFuture.runAsync(() -> startNode(node, peers, levelMax), Thread::startVirtualThread))
                 .toList()
                 .forEach(CompletableFuture::join);
         return node("n1");
     }
 
-    private void startNode(String node, Map<String, ClusterSettings.Address> peers) {
+    private void startNode(String node, Map<String, ClusterSettings.Address> peers, int levelMax) {
         int port = Objects.requireNonNull(peers.get(node)).port();
         ClusterSettings cluster = new ClusterSettings(
                 "127.0.0.1", port, peers, true, null, ClusterSettings.Credentials.NONE, 0, 32 << 20, false, false);
@@ -70,11 +75,11 @@ class MoveOnShardsTest extends FollowFixture {
                 StoreOptions.defaults().withMaxValueBytes(BATCH_BYTES / 2).withMaxBatchBytes(BATCH_BYTES);
         nodes.put(
                 node,
-                VarveServer.start(options(node)
+                VarveServer.start(options(node + "-" + levelMax)
                         .nodeId(node)
                         .cluster(cluster)
                         .store(store)
-                        .maxLevel(ClusterLevel.MORE_REDIS)
+                        .maxLevel(levelMax)
                         .build()));
     }
 
@@ -103,6 +108,14 @@ class MoveOnShardsTest extends FollowFixture {
         }
     }
 
+    private void enableShards() throws InterruptedException {
+        use(nodes.values().stream());
+        change("shards enable --yes");
+        change("shards pause");
+        change("shards split a");
+        change("shards split m");
+    }
+
     private String leaderOfThePosition() throws InterruptedException {
         change("shards list -o json");
         return Objects.requireNonNull(
@@ -116,11 +129,7 @@ class MoveOnShardsTest extends FollowFixture {
 
     @Test
     void movesInThroughAFollowerAndBack() throws Exception {
-        use(nodes.values().stream());
-        change("shards enable --yes");
-        change("shards pause");
-        change("shards split a");
-        change("shards split m");
+        enableShards();
         VarveServer leader = node(leaderOfThePosition());
         server = others(leader).findFirst().orElseThrow();
         use(Stream.of(server));
@@ -147,6 +156,53 @@ class MoveOnShardsTest extends FollowFixture {
         String log = "*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n".repeat(2);
         succeed("import " + Files.writeString(directory.resolve("log.aof"), log) + " --prefix log/");
         assertThat(call(varve(), "GET log/n")).isEqualTo("2");
+    }
+
+    @Test
+    @Follows({
+        "If Varve has shards, such a command stops --follow",
+        "before you run 'varve shards enable'. ... and add --restart."
+    })
+    void theCheckNamesCommandsThatMayBeTooLargeAcrossShards() throws Exception {
+        use(nodes.values().stream());
+        change("range --prefix a");
+        RedisAddress redis = startRedis(NO_DELAY);
+        fill(redis);
+        String check = "import " + as("", redis) + " --all-databases --check";
+        succeed(check);
+        assertThat(shell.out()).doesNotContain("shards");
+        Import moving = new Import(as("", redis), "--all-databases").following();
+        send(redis, "RENAME big renamed");
+        moving.finish();
+        succeed(check);
+        assertThat(shell.out()).contains("Programs send RENAME.");
+        enableShards();
+        verify(redis);
+
+        moving = new Import(as("", redis), "--all-databases", "--mirror", "--yes", "--replace-live-data").following();
+        send(redis, "RENAME renamed big");
+        assertThat(moving.ends(ExitCode.FAILED)).contains("cannot apply RENAME", "several shards");
+        new Import(as("", redis), "--all-databases", "--restart").following().finish();
+        verify(redis);
+    }
+
+    @Test
+    void largeCollectionsCrossShardsAtLevel9() throws Exception {
+        stopNodes();
+        server = startNodes(ClusterLevel.VERSION_0_5);
+        enableShards();
+        RedisAddress redis = startRedis(NO_DELAY);
+        fill(redis);
+        Import moving = new Import(as("", redis), "--all-databases").following();
+        send(
+                redis,
+                "RENAME big renamed",
+                "COPY ranks copy",
+                "SUNIONSTORE all renamed",
+                "ZUNIONSTORE copy 2 copy ranks");
+        send(redis, "ZRANGESTORE best ranks 0 4999", "MOVE all 3", "ZREMRANGEBYRANK ranks 0 3999");
+        moving.finish();
+        verify(redis);
     }
 
     private static void fill(RedisAddress redis) throws Exception {

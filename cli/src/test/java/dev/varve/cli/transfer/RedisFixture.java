@@ -102,6 +102,28 @@ abstract class RedisFixture {
         return launchRedis(port);
     }
 
+    /** Whether the program is a Redis from 8.2 on, which replicates some commands on streams inexactly. */
+    static boolean hasInexactStreams() {
+        try (var version = new ProcessBuilder(PROGRAM, "--version").start().getInputStream()) {
+            return new String(version.readAllBytes(), UTF_8).matches("(?s)Redis server v=(?![1-7]\\.|8\\.[01]\\.).*");
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    /** Returns when the replica has the data of its master. */
+    RedisAddress startReplicaOf(RedisAddress master) throws Exception {
+        RedisAddress replica = startRedis("replicaof 127.0.0.1 " + master.port(), "repl-diskless-sync-delay 0");
+        await(replica, "INFO replication", "master_link_status:up");
+        return replica;
+    }
+
+    static void awaitDeparture(RedisAddress replica, RedisAddress master) throws Exception {
+        while (call(master, "INFO replication").contains("port=" + replica.port() + ",")) {
+            TimeUnit.MILLISECONDS.sleep(20);
+        }
+    }
+
     void killRedis(RedisAddress redis) {
         Objects.requireNonNull(started.get(redis.port()))
                 .destroyForcibly()
@@ -194,7 +216,7 @@ abstract class RedisFixture {
         try (VarveClient client = VarveClient.connect(url(server));
                 RangeReader reader = client.entries(RangeQuery.prefix(new byte[0]))) {
             for (Entry entry = reader.nextEntry(); entry != null; entry = reader.nextEntry()) {
-                if (!Move.isFinishedMark(entry.key())) {
+                if (!Move.isMark(entry.key())) {
                     stored.put(new String(entry.key(), UTF_8), entry);
                 }
             }

@@ -47,7 +47,8 @@ import org.junit.jupiter.params.provider.MethodSource;
  * was named and allowed by an option. This tries each {@link RuleSource} with each {@link Ending} that it can have.
  *
  * <p>All cases take about six minutes. With {@link Seeds#stride}, it takes a part of them, and every ending of a
- * followed Redis. The property {@code varve.rule.only} selects cases by a pattern, such as {@code CSV.*SIG}.
+ * followed Redis. The property {@code varve.rule.only} selects cases by a pattern, such as {@code CSV.*SIG}. The
+ * endings that begin with {@code STREAMS} exist only with Redis 8.2 or later.
  */
 @Tag("proof")
 @Timeout(600)
@@ -65,6 +66,12 @@ class SuccessRuleTest extends RedisFixture {
         SOURCE_RESTARTS_OLDER(source -> source == RuleSource.FOLLOWED_REDIS),
         SOURCE_HIDES_INFO(source -> source.isLive() && !source.isFollowed()),
         REPLICA_IS_PROMOTED(source -> source.isLive() && !source.isCluster()),
+        REPLICA_IS_SILENT(source -> source.isLive() && !source.isCluster()),
+        REPLICA_LEAVES_BETWEEN_RUNS(source -> source.isLive() && !source.isCluster()),
+        STREAMS_DIFFER(source -> source.isFollowed() && hasInexactStreams()),
+        STREAMS_ARE_NOT_COMPARED(source -> source == RuleSource.FOLLOWED_REDIS && hasInexactStreams()),
+        TRIM_IS_NOT_COMPARED(source -> source.format == SourceFormat.AOF),
+        FUNCTIONS_ARE_UNLISTED(source -> source.isLive() && !source.isFollowed()),
         FILES_ARE_SKIPPED(source -> source == RuleSource.AOF_DIRECTORY),
         REPEATED_AFTER_SWITCH(RuleSource::isOfRedis),
         TARGET_IS_SLOW(source -> source.isLive() && !source.isCluster()),
@@ -145,6 +152,12 @@ class SuccessRuleTest extends RedisFixture {
             case SOURCE_RESTARTS_OLDER -> this::sourceRestartsOlder;
             case SOURCE_HIDES_INFO -> this::sourceHidesInfo;
             case REPLICA_IS_PROMOTED -> this::replicaIsPromoted;
+            case REPLICA_IS_SILENT -> this::replicaIsSilent;
+            case REPLICA_LEAVES_BETWEEN_RUNS -> this::replicaLeavesBetweenRuns;
+            case STREAMS_DIFFER -> this::streamsDiffer;
+            case STREAMS_ARE_NOT_COMPARED -> this::streamsAreNotCompared;
+            case TRIM_IS_NOT_COMPARED -> this::trimIsNotCompared;
+            case FUNCTIONS_ARE_UNLISTED -> this::functionsAreUnlisted;
             case FILES_ARE_SKIPPED -> this::filesAreSkipped;
             case REPEATED_AFTER_SWITCH -> this::repeatedAfterSwitch;
             case TARGET_IS_SLOW -> this::targetIsSlow;
@@ -296,20 +309,99 @@ class SuccessRuleTest extends RedisFixture {
     }
 
     private void replicaIsPromoted() throws Exception {
-        prepare();
-        RedisAddress replica =
-                startRedis("replicaof 127.0.0.1 " + masters.getFirst().port(), "repl-diskless-sync-delay 0");
-        await(replica, "INFO replication", "master_link_status:up");
-        Run run = runWith(VALUE, () -> {
-            send(replica, "REPLICAOF NO ONE", "SET " + ODD + " late");
-            while (call(masters.getFirst(), "INFO replication").contains("port=" + replica.port())) {
-                Thread.sleep(20);
-            }
-        });
-        fails(run, replica.port() + " of .* was promoted, and has taken writes.*--leave-out writes");
+        RedisAddress replica = startReplicaOf(prepare().masters.getFirst());
+        String place = "127.0.0.1:" + replica.port();
+        Run run = runWith(VALUE, () -> promote(replica));
+        fails(run, "has lost 1 replica.*--ask-replica " + place + ".*--leave-out writes");
+        fails(run(), "has lost 1 replica");
+        fails(run("--ask-replica", place), place + " of .* was promoted, and has taken writes.*--leave-out writes");
         words.set(0, as("", replica));
         data.put(ODD, "late");
         succeeds(run());
+    }
+
+    private void promote(RedisAddress replica) throws Exception {
+        send(replica, "REPLICAOF NO ONE", "SET " + ODD + " late");
+        awaitDeparture(replica, masters.getFirst());
+    }
+
+    private void replicaIsSilent() throws Exception {
+        RedisAddress replica = startReplicaOf(prepare().masters.getFirst());
+        words.addAll(List.of("--ask-replica", "127.0.0.1:" + replica.port()));
+        String named = replica.port() + " of .* has left, and does not answer";
+        Run run = runWith(VALUE, () -> {
+            killRedis(replica);
+            awaitDeparture(replica, masters.getFirst());
+        });
+        fails(run, named);
+        needsLeaveOut("writes", named);
+        succeeds(run("--mirror", "--yes", "--replace-live-data")); // A success forgets the replica.
+    }
+
+    /** The first run fails before its end. The second promotion drops the replication id of the source. */
+    private void replicaLeavesBetweenRuns() throws Exception {
+        RedisAddress replica = startReplicaOf(prepare().masters.getFirst());
+        set(ODD, "x".repeat(VALUE_BYTES_MAX + 1));
+        fails(run(), "'odd'");
+        send(masters.getFirst(), "DEL " + ODD);
+        promote(replica);
+        send(replica, "REPLICAOF 127.0.0.1 " + replica.port(), "REPLICAOF NO ONE");
+        words.addAll(List.of("--ask-replica", "127.0.0.1:" + replica.port()));
+        needsLeaveOut("writes", replica.port() + " of .* is a master now");
+    }
+
+    /** Returns an action that Redis does not replicate: it removes the reference to an entry that is gone. */
+    private Action prepareStream() throws Exception {
+        RedisAddress master = prepare().masterOf("s");
+        send(master, "XADD s 1-1 f 1", "XGROUP CREATE s g 0", "XREADGROUP GROUP g c STREAMS s >", "XDEL s 1-1");
+        return () -> send(master, "XDELEX s DELREF IDS 1 1-1");
+    }
+
+    private void streamsDiffer() throws Exception {
+        Action inexact = prepareStream();
+        fails(run(line(url(server)), inexact), "1 stream differs");
+        streamNeedsLeaveOut("1 stream differs");
+    }
+
+    private void streamsAreNotCompared() throws Exception {
+        Action inexact = prepareStream();
+        words.addAll(List.of("--leave-out", "writes"));
+        String named = "streams may differ. They cannot be compared";
+        try (RedisConnection redis = connect(masterOf("key-1"))) {
+            // The import asks through this wire, so a write precedes each look at the counts.
+            try (Tripwire wire = new Tripwire(
+                    masters.getFirst().port(), "commandstats", () -> redis.call("SET", "key-1", VALUE + 1))) {
+                words.set(0, wire.repeating().url().replace("http://", "redis://:s3cret@"));
+                fails(run(line(url(server)), inexact), named);
+                streamNeedsLeaveOut(named);
+            }
+        }
+    }
+
+    private void trimIsNotCompared() throws Exception {
+        String trim = RuleSource.command("XADD", "s", "ACKED", "MAXLEN", "5", "1-1", "f", "1");
+        Files.writeString(prepare().lastFile(), trim, StandardOpenOption.APPEND);
+        streamNeedsLeaveOut("XADD of 's' has ACKED and MAXLEN");
+    }
+
+    /** The {@link #data} have only strings, so the stream is deleted before they are compared. */
+    private void streamNeedsLeaveOut(String named) throws Exception {
+        fails(run(), named + ".*add --leave-out trimmed");
+        Run allowed = run("--leave-out", "trimmed");
+        assertThat(allowed.said).containsPattern(named);
+        assertThat(call(varve(), "DEL s")).isEqualTo("1");
+        succeeds(allowed);
+    }
+
+    private void functionsAreUnlisted() throws Exception {
+        prepare(Extra.LIBRARY);
+        for (RedisAddress master : masters) {
+            send(master, "ACL SETUSER app on >s3cret ~* +@all -function");
+        }
+        words.set(0, as("app", masters.getFirst()));
+        needsLeaveOut("functions", "The functions cannot be read");
+        assertThat(run("--verify").exitCode).isEqualTo(ExitCode.FAILED);
+        succeeds(run("--verify", "--leave-out", "functions"));
     }
 
     private void filesAreSkipped() throws Exception {

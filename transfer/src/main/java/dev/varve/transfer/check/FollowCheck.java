@@ -57,6 +57,10 @@ final class FollowCheck {
             "zinterstore",
             "zunionstore");
 
+    /** The commands that carry data of any size from one key to another. */
+    private static final Pattern BETWEEN_KEYS = Pattern.compile(
+            "rename(nx)?|copy|(b?l|s)?move|b?rpoplpush|sort|bitop|georadius(bymember)?|(s|z|geo)[a-z]+store");
+
     /** The class {@code replica} of {@code client-output-buffer-limit}. A limit of 0 is none. */
     private record BufferLimit(long hardBytes, long softBytes, long softSeconds) {
         static final BufferLimit DEFAULT = new BufferLimit(256 << 20, 64 << 20, 60);
@@ -95,6 +99,7 @@ final class FollowCheck {
         check.scripts();
         check.deadlines();
         check.longCommands();
+        check.shards();
         check.streams();
         if (!allDatabases) {
             check.otherDatabases();
@@ -219,7 +224,25 @@ final class FollowCheck {
         }
     }
 
-    /** Nor does it count their options. */
+    /** A command with one key needs no finding: {@code --follow} can apply it within the shard of that key. */
+    private void shards() {
+        List<String> used = calls.keySet().stream()
+                .filter(BETWEEN_KEYS.asMatchPredicate().and(this::hasRun))
+                .toList();
+        if (!used.isEmpty()) {
+            add(
+                    "across-shards",
+                    NOTE,
+                    "Programs send " + String.join(", ", used).toUpperCase(Locale.ROOT)
+                            + ". If Varve has shards, such a command stops --follow when it carries too much from one"
+                            + " shard to another: a value above a 20th of a node's heap, or a large collection while a"
+                            + " node does not allow level 9.",
+                    "Finish the move before you run 'varve shards enable'. If a move has stopped there, pause the"
+                            + " program that sends the command, and add --restart.");
+        }
+    }
+
+    /** Redis does not count the options of commands. */
     private void streams() {
         if (info.isRedisFrom(8, 2) && Stream.of("xadd", "xtrim", "xdelex").anyMatch(this::hasRun)) {
             add(

@@ -2,6 +2,7 @@ package dev.varve.transfer.follow;
 
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.importer.Loss;
+import dev.varve.transfer.redis.Promotions;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisSource;
 import java.io.IOException;
@@ -22,16 +23,20 @@ public final class Following {
     private final Move move;
     private final RedisAddress address;
     private final RedisSource.Connector connector;
+    private final Promotions promotions;
+    private final StoredReplicas replicas;
     private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();
     private volatile boolean isOrderedToStop;
 
     /** The followers learn of the order only when the {@link SourceWatch} has begun. */
     private volatile boolean isStopping;
 
-    public Following(Move move, RedisAddress address, RedisSource.Connector connector) {
+    public Following(Move move, RedisAddress address, RedisSource.Connector connector, Promotions promotions) {
         this.move = move;
         this.address = address;
         this.connector = connector;
+        this.promotions = promotions;
+        this.replicas = new StoredReplicas(move.target(), move.scope().mapping(), promotions);
     }
 
     /** Lets {@link #run} apply all that the source has now, and take the last step. For any thread. */
@@ -41,7 +46,7 @@ public final class Following {
 
     /** Returns when the move is finished. An interrupt of this thread, while it shows the lag, is a {@link #stop}. */
     public void run() {
-        Masters masters = new Masters(address, connector);
+        Masters masters = new Masters(address, connector, promotions);
         SourceWatch watch = new SourceWatch(move, masters);
         watch.requireAllDatabases();
         move.countSourceBy(watch::keys);
@@ -52,6 +57,8 @@ public final class Following {
                         .say("This is a Redis Cluster. Import follows its "
                                 + masters.slots().size() + " masters.");
             }
+            replicas.load();
+            move.onState(replicas::save);
             follow(masters, watch);
             try {
                 masters.refresh(); // A new master could have keys that no stream has brought.
@@ -63,11 +70,8 @@ public final class Following {
             watch.requireNoPromotion();
             if (!move.leavesOut(Loss.Kind.WRITES) || watch.writes() == null) {
                 watch.requireEqualStreams();
-            } else if (move.mayHaveTrimmedMore()) {
-                move.allow(new Loss(
-                        Loss.Kind.TRIMMED,
-                        "Varve may have trimmed more entries of a stream than Redis. The streams cannot be compared"
-                                + " while Redis takes writes."));
+            } else {
+                watch.allowUncomparedStreams();
             }
         } else {
             watch.begin();
@@ -122,6 +126,7 @@ public final class Following {
                     isStopping = true;
                 }
                 showLag(followers);
+                move.onState(replicas::save); // The samples of the lag also show new replicas.
             }
         } catch (RuntimeException e) {
             failure.compareAndSet(null, e);

@@ -27,10 +27,10 @@ final class Masters {
     private volatile Map<Slots, RedisAddress> known;
 
     /** @throws TransferException if the source cannot be followed */
-    Masters(RedisAddress address, RedisSource.Connector connector) {
+    Masters(RedisAddress address, RedisSource.Connector connector, Promotions promotions) {
         this.address = address;
         this.connector = connector;
-        this.promotions = new Promotions(connector);
+        this.promotions = promotions;
         try (RedisConnection redis = connector.connect(address)) {
             var _ = redis.call("PING"); // Its error asks for a missing password.
             RedisInfo info = RedisInfo.of(redis, address);

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * A move as its target knows it. From the first copied key to the last step, the target has one key with a
  * {@link Position} for each master: {@code @redis-db/move/one/PREFIX/SLOTS}, or {@code all} in place of {@code one}
  * for all databases. The prefix is percent-encoded, and the slots are a digest. The last step replaces these keys
- * by one that has {@code finished} in place of the slots. Thread-safe.
+ * by one that has {@code finished} in place of the slots, and deletes the {@link StoredReplicas}. Thread-safe.
  */
 public final class Move {
 
@@ -103,6 +103,7 @@ public final class Move {
     private volatile boolean comparesStreams;
 
     private volatile boolean mayHaveTrimmedMore;
+    private volatile boolean hasNamedTrim;
 
     public Move(VarveClient client, Port.Opener port, Scope scope, Options options, Ticker ticker, Display display) {
         this.target = new Target(client, port, new Outage(options.patience, ticker, display::say));
@@ -235,7 +236,7 @@ public final class Move {
     private Map<String, Position> positions() {
         Map<String, Position> positions = new HashMap<>();
         onState(() -> target.scan(RangeQuery.prefix(bytes(statePrefix)), listed -> {
-            if (!isFinishedMark(listed.key())) {
+            if (!isMark(listed.key())) {
                 String text = listed instanceof Entry entry ? new String(entry.value(), ISO_8859_1) : "";
                 positions.put(new String(listed.key(), ISO_8859_1), Position.parse(text));
             }
@@ -256,12 +257,18 @@ public final class Move {
         }
     }
 
+    /** Returns whether a key is a reminder for later imports: neither data, nor the position of an unfinished move. */
+    public static boolean isMark(byte[] key) {
+        return RedisKey.isState(key) && (isFinishedMark(key) || StoredReplicas.isKey(key));
+    }
+
     /** Returns whether a key of Varve only says that a move has finished. */
-    public static boolean isFinishedMark(byte[] key) {
+    static boolean isFinishedMark(byte[] key) {
         return RedisKey.isState(key) && new String(key, ISO_8859_1).endsWith("/" + FINISHED);
     }
 
-    private void onState(Runnable request) {
+    /** Names the missing right if a request for the state is forbidden. */
+    void onState(Runnable request) {
         try {
             request.run();
         } catch (RefusedException e) {
@@ -466,11 +473,12 @@ public final class Move {
 
     /** Notes a step that {@link Step#mayTrimMore}. Without a comparison, the user must allow it. */
     void allowTrim(Step trim) {
-        if (!comparesStreams && !(mayHaveTrimmedMore && leavesOut(Loss.Kind.TRIMMED))) {
+        if (!comparesStreams && !hasNamedTrim) {
             allow(new Loss(
                     Loss.Kind.TRIMMED,
                     trim.describe() + " has ACKED and MAXLEN. Redis may stop above that length, and Varve then"
                             + " trims more acknowledged entries. --verify shows such streams."));
+            hasNamedTrim = true;
         }
         mayHaveTrimmedMore = true;
     }
@@ -567,6 +575,7 @@ public final class Move {
         lastCheck.run();
         WriteBatch ending = requiring(marks).put(bytes(statePrefix + FINISHED), bytes(FINISHED));
         marks.keySet().forEach(key -> ending.delete(bytes(key)));
+        target.scan(StoredReplicas.range(scope.mapping()), replica -> ending.delete(replica.key()));
         require(target.writeIf(ending) || positions().isEmpty());
         display.say("Set " + Wording.count(deadlines, "deadline") + ". The move is finished.");
     }

@@ -38,8 +38,7 @@ record Position(
     static Position parse(String text) {
         Matcher words = TEXT.matcher(text);
         if (!words.matches()) {
-            throw new TransferException("The state of a move, below " + Move.STATE_PREFIX + ", has an unknown form."
-                    + " Use the version of varve that began the move.");
+            throw unknownForm();
         }
         return new Position(
                 words.group(1),
@@ -49,6 +48,11 @@ record Position(
                 Boolean.parseBoolean(words.group(5)),
                 Long.parseLong(words.group(6)),
                 Objects.requireNonNullElse(words.group(7), ""));
+    }
+
+    static TransferException unknownForm() {
+        return new TransferException("The state of a move, below " + Move.STATE_PREFIX + ", has an unknown form."
+                + " Use the version of varve that began the move.");
     }
 
     /** Returns the origin without the id of its process. */

@@ -121,6 +121,10 @@ public record Scope(KeyMapping mapping, int onlyDatabase) implements RdbSource.P
 
     /** Is the same for moves that write the same keys. It ends with a slash, and so begins no other identity. */
     String identity() {
+        return identity(mapping);
+    }
+
+    static String identity(KeyMapping mapping) {
         return (mapping.allDatabases() ? "all/" : "one/") + PercentEncoding.encode(mapping.prefix()) + "/";
     }
 

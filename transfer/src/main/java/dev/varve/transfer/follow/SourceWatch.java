@@ -127,14 +127,28 @@ final class SourceWatch {
     /** Refuses to end a move with streams that differ. The source must rest. */
     void requireEqualStreams() {
         for (Slots slots : masters.slots()) {
-            WriteCounts known = Objects.requireNonNull(counts.get(slots));
-            boolean mayUseStreams =
-                    known.calls().isEmpty() || known.calls().keySet().stream().anyMatch(name -> name.startsWith("x"));
-            if (known.info().isRedisFrom(8, 2) && (mayUseStreams || move.mayHaveTrimmedMore())) {
+            if (mayStreamsDiffer(slots)) {
                 ask(slots, (redis, _) -> Optional.ofNullable(StreamComparison.run(move, slots, redis)))
                         .ifPresent(move::allow);
             }
         }
+    }
+
+    /** Takes the place of that comparison if the source does not rest. */
+    void allowUncomparedStreams() {
+        if (masters.slots().stream().anyMatch(this::mayStreamsDiffer)) {
+            move.allow(new Loss(
+                    Loss.Kind.TRIMMED,
+                    "Redis does not replicate each trim or delete in a stream exactly, so streams may differ. They"
+                            + " cannot be compared while Redis takes writes."));
+        }
+    }
+
+    private boolean mayStreamsDiffer(Slots slots) {
+        WriteCounts known = Objects.requireNonNull(counts.get(slots));
+        boolean mayUseStreams =
+                known.calls().isEmpty() || known.calls().keySet().stream().anyMatch(name -> name.startsWith("x"));
+        return known.info().isRedisFrom(8, 2) && (mayUseStreams || move.mayHaveTrimmedMore());
     }
 
     /** Names the programs that were quiet during the watch, but may write again. */

@@ -81,7 +81,7 @@ public final class UnfinishedMoves {
         Scope scope = Scope.ofIdentity(text.substring(Move.STATE_PREFIX.length(), text.lastIndexOf('/') + 1));
         if (scope != null && Move.isFinishedMark(key)) {
             finished.add(scope);
-        } else if (scope != null) {
+        } else if (scope != null && !Move.isMark(key)) {
             byIdentity.put(scope.identity(), scope);
         }
     }

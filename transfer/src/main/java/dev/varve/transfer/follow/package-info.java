@@ -8,6 +8,7 @@
  * Rewriter    what Varve gets for a command                      Ticket      a step that is too large to span shards
  * TiedMembers pops that select the same members as in Redis
  * SourceWatch late writes and promoted replicas                  StreamComparison  streams that differ at the end
+ * StoredReplicas  the replicas of the source, for later runs
  * Move        the target: its Scope, the state of the move, and the LastStep
  * </pre>
  *

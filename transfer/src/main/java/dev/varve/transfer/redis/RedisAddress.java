@@ -115,7 +115,13 @@ public record RedisAddress(
     /** Returns the same user and database on a server that another server has named; null if that name is malformed. */
     @Nullable
     RedisAddress at(String otherHost, String otherPort) {
-        RedisAddress other = place(tls, bracketed(otherHost) + ":" + otherPort, PORT);
+        return at(bracketed(otherHost) + ":" + otherPort);
+    }
+
+    /** The same for {@code HOST[:PORT]}. */
+    @Nullable
+    RedisAddress at(String otherPlace) {
+        RedisAddress other = place(tls, otherPlace, PORT);
         return other == null ? null : new RedisAddress(tls, other.host, other.port, database, user, password);
     }
 

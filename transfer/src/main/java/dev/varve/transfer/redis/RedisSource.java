@@ -77,6 +77,7 @@ public final class RedisSource implements Source {
 
     private final RedisAddress address;
     private final Connector connector;
+    private final Promotions promotions;
     private final byte @Nullable [] match;
     private final boolean allDatabases;
     private final byte[] prefix;
@@ -121,6 +122,7 @@ public final class RedisSource implements Source {
     public RedisSource(
             RedisAddress address,
             Connector connector,
+            Promotions promotions,
             byte @Nullable [] match,
             boolean allDatabases,
             byte[] prefix,
@@ -129,6 +131,7 @@ public final class RedisSource implements Source {
             Consumer<String> say) {
         this.address = address;
         this.connector = connector;
+        this.promotions = promotions;
         this.match = match;
         this.allDatabases = allDatabases;
         this.prefix = prefix;
@@ -138,6 +141,7 @@ public final class RedisSource implements Source {
         this.redis = connect(connector, address);
         try {
             info = RedisInfo.of(redis, address);
+            promotions.note(info);
             cluster = info.isInCluster() ? RedisCluster.of(redis, address) : null;
             for (RedisAddress node :
                     cluster == null ? List.of(address) : cluster.masters().keySet()) {
@@ -266,8 +270,6 @@ public final class RedisSource implements Source {
                             now.describeSince(before, "during the import", RedisClients.of(server))
                                     + " Varve may lack these writes. Stop the writers and repeat the import, or use --follow."));
         }
-        Promotions promotions = new Promotions(connector);
-        promotions.note(before.info());
         losses.addAll(promotions.find(now.info(), say));
         Loss databases = allDatabases ? null : ofOtherDatabases(server, now);
         if (databases != null) {
@@ -608,6 +610,10 @@ public final class RedisSource implements Source {
     @Override
     public List<Loss> losses() {
         return List.copyOf(losses);
+    }
+
+    public Promotions promotions() {
+        return promotions;
     }
 
     /** Returns the keys that were left out so far. */

@@ -5,8 +5,8 @@ import { may } from '../../lib/session.js';
 
 const STATE = '@redis-db/move/';
 
-/** Ends the key that a move leaves behind. */
-const FINISHED = '/finished';
+/** Ends the keys that are no position: the mark of a finished move, and the replicas of a source. */
+const MARK = /\/(finished|replica-[^/]*)$/;
 
 /** @type {Finding} */
 const UNFINISHED = {
@@ -24,7 +24,7 @@ export async function unfinishedMove(view) {
     if (!may('read', STATE)) return [];
     /** @type {{entries: {key?: string}[]}} */
     const { entries } = await view.get('v1/keys', { prefix: STATE, limit: 1000, consistency: 'stale' });
-    return entries.some((entry) => !entry.key?.endsWith(FINISHED)) ? [UNFINISHED] : [];
+    return entries.some((entry) => !MARK.test(entry.key ?? '')) ? [UNFINISHED] : [];
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     return []; // The findings of the server name the cause.
