@@ -22,6 +22,7 @@ module dev.varve.replication {
     exports dev.varve.replication.members;
     exports dev.varve.replication.messages;
     exports dev.varve.replication.node;
+    exports dev.varve.replication.reconfiguration;
     exports dev.varve.replication.repair;
     exports dev.varve.replication.rpc;
     exports dev.varve.replication.scans;

@@ -18,6 +18,7 @@ module dev.varve.service {
     exports dev.varve.service.insight;
     exports dev.varve.service.journal;
     exports dev.varve.service.quotas;
+    exports dev.varve.service.routing;
     exports dev.varve.service.waits;
     exports dev.varve.service.watch;
 }

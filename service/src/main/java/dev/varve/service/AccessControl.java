@@ -112,13 +112,12 @@ public final class AccessControl {
     }
 
     /** The node itself as a caller, for reads that show nothing to a client. */
-    Caller node() {
+    public Caller node() {
         return new Caller(this, table(), ADMINISTRATOR, 0, 0, "", Tenant.SYSTEM);
     }
 
     /** Returns the user of a name, or null. It checks no secret, so the result must not grant anything. */
-    @Nullable
-    User user(String name) {
+    public @Nullable User user(String name) {
         return switch (name) {
             case User.ADMIN_SECRET -> ADMINISTRATOR;
             case User.ANONYMOUS -> table().anonymous();
@@ -143,7 +142,7 @@ public final class AccessControl {
     }
 
     /** Finds the user of a read that another node has sent. That node has checked the secret. */
-    Caller sent(Sender sender) {
+    public Caller sent(Sender sender) {
         return find(sender.user(), sender.secretId(), "", sender.tenant());
     }
 

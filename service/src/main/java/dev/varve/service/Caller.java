@@ -200,7 +200,7 @@ public final class Caller {
     }
 
     /** The failure for this caller: whoever sends no secret learns only that one is needed. */
-    ServiceException refusal(ServiceException failure) {
+    public ServiceException refusal(ServiceException failure) {
         return failure.kind() == ServiceException.Kind.NOT_ALLOWED && user.isAnonymous()
                 ? AccessControl.unauthenticated()
                 : failure;

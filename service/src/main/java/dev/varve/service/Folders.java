@@ -38,7 +38,7 @@ public final class Folders {
     }
 
     /** Returns the part of a range that follows all keys of a folder, in the order of reading. */
-    static KeyRange after(KeyRange range, byte[] folder, boolean ascending) {
+    public static KeyRange after(KeyRange range, byte[] folder, boolean ascending) {
         if (!ascending) {
             return range.before(folder);
         }

@@ -33,7 +33,7 @@ public final class Homes {
 
     private final Shards shards;
 
-    Homes(Shards shards) {
+    public Homes(Shards shards) {
         this.shards = shards;
     }
 

@@ -13,24 +13,24 @@ import dev.varve.storage.StoredKeys;
 import java.util.List;
 
 /** A read of one page of a collection. It holds no snapshot while it waits for memory. */
-final class ItemsRead {
+public final class ItemsRead {
 
     /** The memory of a page. Short items take several times their size as objects. */
-    static final int PAGE_BYTES = 2 << 20;
+    public static final int PAGE_BYTES = 2 << 20;
 
     private final Reading reading;
     private final byte[] key;
     private final ItemsQuery query;
     private final ItemsReader reader;
 
-    ItemsRead(Reading reading, ItemsQuery query, ItemsReader reader) {
+    public ItemsRead(Reading reading, ItemsQuery query, ItemsReader reader) {
         this.reading = reading;
         this.key = query.key();
         this.query = query;
         this.reader = reader;
     }
 
-    void begin() {
+    public void begin() {
         reading.whenTimeIsLogged(() -> readWith(PAGE_BYTES));
     }
 
@@ -81,7 +81,7 @@ final class ItemsRead {
                     items,
                     members.hasNext() ? members.position() : null);
             long revision = reading.isInShard() ? reading.revision(key, stored.revision()) : snapshot.revision();
-            return () -> reader.items(page, revision, reading.lag);
+            return () -> reader.items(page, revision, reading.lag());
         }
     }
 }

@@ -14,7 +14,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Applies operations that only read, as of one revision. It reads values only when it has memory for them. */
-final class OperationsRead {
+public final class OperationsRead {
 
     /** More operations would keep the thread of the request from other requests. */
     private static final int AT_ONCE_MAX = 1000;
@@ -39,7 +39,7 @@ final class OperationsRead {
     private boolean needsShards;
 
     /** Null as long as one replica can answer. */
-    private @Nullable SpanningRead spanning;
+    private ReadRouter.@Nullable Spanning spanning;
 
     /** Whether an attempt has stopped for memory. */
     private boolean lackedMemory;
@@ -52,14 +52,14 @@ final class OperationsRead {
 
     private int misses;
 
-    OperationsRead(Reading reading, List<Operation> operations, ResultsReader reader) {
+    public OperationsRead(Reading reading, List<Operation> operations, ResultsReader reader) {
         this.reading = reading;
         this.operations = operations;
         this.reader = reader;
     }
 
     /** Answers at once if memory has all values and they need no further memory, otherwise from the read pool. */
-    void begin() {
+    public void begin() {
         // The view checks each key too, but a command may fail before it reaches its later keys.
         List<byte[]> keys = requireRights();
         List<Result> results = operations.size() > AT_ONCE_MAX ? null : fromMemory(keys);
@@ -73,8 +73,8 @@ final class OperationsRead {
     }
 
     /** Reads the keys in their shards. {@code met} is the key at which an attempt has stopped, or null. */
-    void beginAcrossShards(boolean needsLocks, byte @Nullable [] met) {
-        spanning = new SpanningRead(reading, operations, requireRights(), needsLocks, met);
+    public void beginAcrossShards(boolean needsLocks, byte @Nullable [] met) {
+        spanning = reading.router().span(reading, operations, requireRights(), needsLocks, met);
         inPool(() -> reserve(0));
     }
 
@@ -92,7 +92,7 @@ final class OperationsRead {
                 && keys.stream().allMatch(key -> Arrays.equals(key, first))) {
             reading.afterPrepared(first, this::begin);
         } else {
-            reading.reads().shards.learn(reading.descriptor());
+            reading.router().shards().learn(reading.descriptor());
             beginAcrossShards(true, met);
         }
     }
@@ -216,7 +216,7 @@ final class OperationsRead {
     }
 
     /** Returns the size for the next attempt. It never grows so much that the reader refuses it. */
-    static long bytesToTry(ReadRequest reader, long neededBytes, boolean grows) {
+    public static long bytesToTry(ReadRequest reader, long neededBytes, boolean grows) {
         long allowed = neededBytes;
         long refused = (grows ? GROWTH * allowed : allowed) + 1;
         for (long bytes = refused - 1; bytes > allowed; bytes = (allowed + refused) / 2) {
@@ -243,7 +243,7 @@ final class OperationsRead {
     }
 
     /** Returns the keys that the operations name. */
-    static List<byte[]> requireRights(Caller caller, List<Operation> operations) {
+    public static List<byte[]> requireRights(Caller caller, List<Operation> operations) {
         Caller now = caller.current();
         List<byte[]> keys = new ArrayList<>(operations.size());
         for (int i = 0; i < operations.size(); i++) {

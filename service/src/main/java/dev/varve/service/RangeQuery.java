@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 public final class RangeQuery {
 
     /** What a range shows of collections. */
-    enum Shown {
+    public enum Shown {
         NOTHING,
         TYPES,
         ITEMS
@@ -126,32 +126,31 @@ public final class RangeQuery {
         return asked;
     }
 
-    KeyRange keys() {
+    public KeyRange keys() {
         return keys;
     }
 
-    Order order() {
+    public Order order() {
         return order;
     }
 
-    long limit() {
+    public long limit() {
         return limit;
     }
 
-    Shown shown() {
+    public Shown shown() {
         return form.shown;
     }
 
-    boolean withValues() {
+    public boolean withValues() {
         return form.withValues;
     }
 
-    @Nullable
-    Folders folders() {
+    public @Nullable Folders folders() {
         return form.folders;
     }
 
-    boolean isReadableOnly() {
+    public boolean isReadableOnly() {
         return form.readableOnly;
     }
 }

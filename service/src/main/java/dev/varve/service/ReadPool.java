@@ -41,12 +41,12 @@ public final class ReadPool {
     }
 
     /** Returns this pool for work that may use only a share of its threads; for null, the whole pool. */
-    ReadPool within(@Nullable ThreadShare share) {
+    public ReadPool within(@Nullable ThreadShare share) {
         return share == null ? this : new ReadPool(work -> share.execute(threads, work), waiting, queued);
     }
 
     /** Returns a pool with the same queue for work that waits for other nodes. It uses no thread of this pool. */
-    ReadPool forWaiting(ThreadShare share) {
+    public ReadPool forWaiting(ThreadShare share) {
         return new ReadPool(waiting, waiting, queued).within(share);
     }
 
@@ -86,14 +86,14 @@ public final class ReadPool {
     }
 
     /** A step of a request that may wait for the disk. */
-    interface Step {
+    public interface Step {
         /** Returns the next step, for the thread of the request; null to run again after other work. */
         @Nullable
         Runnable run();
     }
 
     /** Runs a step of a request, and then the next one on the thread of the request. A failure ends the request. */
-    void run(Tenant tenant, ReadRequest request, Step step) {
+    public void run(Tenant tenant, ReadRequest request, Step step) {
         Executor suspended = request.suspend();
         if (!begin(tenant, () -> run(tenant, request, step, suspended))) {
             suspended.execute(() -> request.failed(

@@ -19,7 +19,7 @@ public record ReadTerms(
         long deadlineNanos) {
 
     /** Refuses a least revision that another incarnation of the store has counted. */
-    void requireIncarnation(long incarnation) {
+    public void requireIncarnation(long incarnation) {
         if (least != null && least.incarnation() != incarnation) {
             throw new ServiceException(
                     ServiceException.Kind.OTHER_INCARNATION,
@@ -28,13 +28,13 @@ public record ReadTerms(
     }
 
     /** Ends a long read whose deadline has passed. */
-    void requireTime(long nowNanos) {
+    public void requireTime(long nowNanos) {
         if (nowNanos - deadlineNanos > 0) {
             throw late();
         }
     }
 
-    static ServiceException late() {
+    public static ServiceException late() {
         return new ServiceException(
                 ServiceException.Kind.OVERLOADED,
                 "the read did not end before its deadline (--request-timeout); ask for less at a time");

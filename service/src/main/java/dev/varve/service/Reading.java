@@ -7,20 +7,16 @@ import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.quotas.QuotaMeters;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.RecentWrites;
-import dev.varve.commands.shards.ShardReply;
-import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.ShardView;
 import dev.varve.commands.shards.WrongShard;
 import dev.varve.replication.group.QuickCallback;
 import dev.varve.replication.node.Replica;
-import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -34,9 +30,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>In a cluster a split may take the keys away at any time. So a read {@linkplain #mark marks} the state, reads, and
  * only <em>then</em> checks the descriptor, the prepared keys and the users. It stands for its request, so that
- * {@link KeyReads} can ask another replica after such a failure.
+ * {@code RoutedReading} can ask another replica after such a failure.
  */
-final class Reading implements ReadRequest {
+public class Reading implements ReadRequest {
 
     /** A replica of a shard that is not current after so long has lost its leader. Another one may have it. */
     private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -47,25 +43,21 @@ final class Reading implements ReadRequest {
     /** Only shards have such revisions, which are microseconds since 1970. */
     private static final long SHARD_REVISION_MIN = 1L << 50;
 
-    final Caller caller;
-    final Replica replica;
-    final Store store;
-    final ReadPool pool;
-    final ReadTerms terms;
-    final QuotaMeters quotas;
-    private final ReadRequest request;
+    public final Caller caller;
+    public final Replica replica;
+    public final Store store;
+    public final ReadPool pool;
+    public final ReadTerms terms;
+    protected final ReadRequest request;
 
     /** Null if the caller of the read checks the descriptor. */
-    private final @Nullable ShardReads reads;
-
-    /** Goes to another replica if this one fails. Null if the request takes all failures. */
-    private final @Nullable KeyQuestion question;
+    private final @Nullable ReadRouter router;
 
     /** Null on a single server. */
     private final @Nullable ShardView view;
 
     /** The replica, if it is that of a shard and not the root. */
-    private final @Nullable ShardReplica shard;
+    protected final @Nullable ShardReplica shard;
 
     /** The revision that was visible at the last {@link #mark}. */
     private long marked;
@@ -76,42 +68,24 @@ final class Reading implements ReadRequest {
     /** The key whose prepared rows the read has waited for, or null. */
     private byte @Nullable [] awaitedKey;
 
-    /** By how many log entries this node was behind the leader; -1 if that is unknown. */
-    long lag = -1;
+    private long lag = -1;
 
     private boolean hasTime;
     private boolean triedAgain;
     private boolean renewedSnapshot;
 
-    /** @throws StoreException if the node has no store now */
-    Reading(Caller caller, ServedStore served, ReadPool pool, ReadTerms terms, ReadRequest request) {
-        this(caller, served.replica(), pool, terms, request);
-    }
-
     /** Creates a read of a replica whose views check neither the descriptor nor the prepared keys. */
-    Reading(Caller caller, Replica replica, ReadPool pool, ReadTerms terms, ReadRequest request) {
-        this(caller, replica, pool, terms, request, null, null);
+    public Reading(Caller caller, Replica replica, ReadPool pool, ReadTerms terms, ReadRequest request) {
+        this(caller, replica, pool, terms, request, null);
     }
 
-    /** Creates a read that checks the descriptor and the prepared keys. */
-    Reading(
-            ShardReads reads,
-            Caller caller,
-            ReadTerms terms,
-            Replica replica,
-            ReadRequest request,
-            @Nullable KeyQuestion question) {
-        this(caller, replica, reads.pool, terms, request, reads, question);
-    }
-
-    private Reading(
+    protected Reading(
             Caller caller,
             Replica replica,
             ReadPool pool,
             ReadTerms terms,
             ReadRequest request,
-            @Nullable ShardReads reads,
-            @Nullable KeyQuestion question) {
+            @Nullable ReadRouter router) {
         ShardReplica group = replica instanceof ShardReplica member ? member : null;
         this.caller = caller;
         this.replica = replica;
@@ -119,27 +93,21 @@ final class Reading implements ReadRequest {
         this.pool = pool;
         this.terms = terms;
         this.request = request;
-        this.reads = reads;
-        this.question = question;
-        this.quotas = reads == null ? QuotaMeters.NONE : reads.quotas;
+        this.router = router;
         this.view = group == null ? null : group.shardView();
         this.shard = group == null || group.shard() == Descriptor.ROOT ? null : group;
     }
 
-    /** Answers a question once the state of the store is new enough. */
-    void begin(KeyQuestion asked) {
-        guarded(this, () -> whenCurrent(() -> asked.begin(this)));
-    }
-
     /** Notes the read of a key, so that a quota evicts it later. */
     void noteRead(byte[] key) {
+        QuotaMeters quotas = router == null ? QuotaMeters.NONE : router.quotas();
         if (!quotas.isEmpty()) {
             quotas.noteRead(key, store.revision());
         }
     }
 
     /** Goes on once the state of the store is as new as the terms demand. */
-    void whenCurrent(Runnable then) {
+    public void whenCurrent(Runnable then) {
         RevisionToken least = terms.least();
         if (least == null) {
             whenConsistent(then);
@@ -177,30 +145,30 @@ final class Reading implements ReadRequest {
 
     /** Returns until when the read waits for this replica. */
     private long patience() {
-        return shard == null || reads == null ? terms.deadlineNanos() : patience(terms, nanos());
+        return shard == null || router == null ? terms.deadlineNanos() : patience(terms, nanos());
     }
 
-    static long patience(ReadTerms terms, long nowNanos) {
+    public static long patience(ReadTerms terms, long nowNanos) {
         return nowNanos + Math.min(PATIENCE_NANOS, terms.deadlineNanos() - nowNanos);
     }
 
     /** Returns whether a key with this deadline, 0 for none, may have expired; see {@link OverdueKeys}. */
-    boolean mayBeOverdue(long deadlineMicros) {
+    public boolean mayBeOverdue(long deadlineMicros) {
         return deadlineMicros != 0 && replica.overdue().mayBeOverdue(deadlineMicros, terms.consistency());
     }
 
     /** Returns the latest deadline that may have passed. */
-    long latestMicros() {
+    public long latestMicros() {
         return replica.overdue().latestMicros(terms.consistency());
     }
 
     /** Returns whether {@link #whenTimeIsLogged} has gone on. Then a {@link #snapshot} shows what has expired. */
-    boolean hasTime() {
+    public boolean hasTime() {
         return hasTime;
     }
 
     /** Goes on once the log has decided all deadlines that have passed by now. A stale read goes on at once. */
-    void whenTimeIsLogged(Runnable then) {
+    public void whenTimeIsLogged(Runnable then) {
         whenTimeIsLogged(Long.MAX_VALUE, then);
     }
 
@@ -248,70 +216,66 @@ final class Reading implements ReadRequest {
     }
 
     /** Returns a snapshot without the keys that have expired. */
-    Snapshot snapshot() {
+    public Snapshot snapshot() {
         return replica.overdue().snapshot(store, terms.consistency());
     }
 
-    /** Keeps the replica of a shard from being deleted, until the result is run. */
-    Runnable hold() {
-        Runnable hold = shard == null ? () -> {} : shard.tryHold();
-        if (hold == null) {
-            throw new StoreException(StoreException.Kind.NO_LEADER, "the replica has moved to another node; try again");
-        }
-        return hold;
+    /** Returns by how many log entries this node was behind the leader; -1 if that is unknown. */
+    public long lag() {
+        return lag;
     }
 
     /** Returns the time on the ticker. */
-    long nanos() {
+    public long nanos() {
         return store.state().environment().ticker().nanos();
     }
 
     /** Ends a long read whose deadline has passed. */
-    void requireTime() {
+    public void requireTime() {
         terms.requireTime(nanos());
     }
 
     // ---- Shards ----
 
-    /** Returns the node's reads. Only a read that checks the descriptor knows them. */
-    ShardReads reads() {
-        return requireNonNull(reads);
+    /** Only a read that checks the descriptor has a router. */
+    ReadRouter router() {
+        return requireNonNull(router);
     }
 
     /** Returns the descriptor as of now, or that of all keys on a single server. */
-    Descriptor descriptor() {
+    public Descriptor descriptor() {
         return view == null ? Descriptor.UNSHARDED : view.descriptor();
     }
 
     /** Only the replica of a shard has them. */
-    RecentWrites recentWrites() {
+    public RecentWrites recentWrites() {
         return requireNonNull(requireNonNull(view).recentWrites());
     }
 
     /** Returns whether the store is that of a shard, or of a root that has given its keys to one. */
-    boolean hasShards() {
+    public boolean hasShards() {
         return store.state().isSharded();
     }
 
     /** Returns whether a split or a prepared row can concern what this read shows. */
     boolean checksKeys() {
-        return view != null && reads != null;
+        return view != null && router != null;
     }
 
     boolean isInShard() {
         return shard != null;
     }
 
-    boolean isStale() {
+    public boolean isStale() {
         return terms.consistency() == Consistency.STALE;
     }
 
-    long settledRevision() {
+    public long settledRevision() {
         return store.state().settledRevision();
     }
 
     /** Notes the state before a read. */
-    void mark() {
+    public void mark() {
         if (shard != null) {
             settled = Math.max(settled, settledRevision());
         }
@@ -334,20 +298,20 @@ final class Reading implements ReadRequest {
         }
     }
 
-    void requireOwn(KeyRange range) {
+    public void requireOwn(KeyRange range) {
         if (!descriptor().has(range)) {
             throw WrongShard.failure(descriptor());
         }
     }
 
     /** Ends the read if this node lacks the users for what the shard shows by now. Otherwise it counts as answered. */
-    void requireUsers() {
+    public void requireUsers() {
         if (shard == null) {
             return;
         } else if (!shard.hasUsers()) {
             throw usersChanged();
         }
-        reads().shards.router().answered(store.revision());
+        router().shards().router().answered(store.revision());
     }
 
     /** Like {@link #requireUsers()}, for a read that has used the rights of a caller. */
@@ -363,15 +327,15 @@ final class Reading implements ReadRequest {
     }
 
     private boolean minds() {
-        return shard != null && !isStale() && !reads().has(ShardReads.PlantedBug.IGNORES_PREPARED);
+        return shard != null && !isStale() && !router().ignoresPrepared();
     }
 
     /** Returns whether a prepared row may have had a key since the {@link #mark}. A stale read does not mind. */
-    boolean meetsPrepared(byte[] key) {
+    public boolean meetsPrepared(byte[] key) {
         return view != null && view.prepared().mayHave(key, marked) && minds();
     }
 
-    boolean meetsPrepared(KeyRange range) {
+    public boolean meetsPrepared(KeyRange range) {
         return view != null && view.prepared().mayHave(range, marked) && minds();
     }
 
@@ -411,7 +375,7 @@ final class Reading implements ReadRequest {
     }
 
     /** Goes on once the rows are finished that are prepared by now, and have a key of some ranges. */
-    void afterPrepared(List<KeyRange> ranges, Runnable then) {
+    public void afterPrepared(List<KeyRange> ranges, Runnable then) {
         mark();
         List<KeyRange> awaited = ranges.stream().filter(this::meetsPrepared).toList();
         if (awaited.isEmpty()) {
@@ -422,7 +386,7 @@ final class Reading implements ReadRequest {
     }
 
     /** The source of a merge can pass a revision whose writes lie in the merged shard. So it must finish first. */
-    private void whenNotFrozen(Runnable then) {
+    protected void whenNotFrozen(Runnable then) {
         if (view == null || view.prepared().frozen() == null) {
             then.run();
         } else {
@@ -446,7 +410,7 @@ final class Reading implements ReadRequest {
                             done.accept(stalled());
                         }
                     };
-                    reads().later(late, PREPARED_MILLIS_MAX);
+                    router().shards().calls().later(late, PREPARED_MILLIS_MAX);
                 },
                 then);
     }
@@ -460,41 +424,12 @@ final class Reading implements ReadRequest {
     }
 
     /** Goes on once this replica has applied a revision of its own shard. */
-    void whenApplied(long revision, Runnable then) {
+    public void whenApplied(long revision, Runnable then) {
         if (store.revision() >= revision) {
             then.run();
         } else {
             await(done -> replica.awaitRevision(revision, patience(), done), then);
         }
-    }
-
-    /** Goes on once this replica has a revision. If it is lower, the leader raises the shard. */
-    void whenRaised(long floor, Runnable then) {
-        if (shard == null || store.revision() >= floor) {
-            whenNotFrozen(then);
-            return;
-        }
-        int id = shard.shard();
-        await(
-                done -> reads().shards.calls().call(id, new ShardRequest.Raise(floor), reply -> {
-                    done.accept(
-                            switch (reply) {
-                                case ShardReply.Done _ -> null;
-                                case ShardReply.Failed failed -> failed.failure();
-                                default ->
-                                    new StoreException(
-                                            StoreException.Kind.NO_LEADER,
-                                            "shard " + id + " lies within the range, and has no leader");
-                            });
-                }),
-                () -> whenApplied(floor, () -> whenNotFrozen(then)));
-    }
-
-    /** Returns whether another replica of the shard, or this one a little later, may answer after a failure. */
-    private boolean mayTryElsewhere(ServiceException failure) {
-        return shard != null
-                && (failure.kind() == ServiceException.Kind.NO_LEADER
-                        || (failure.concernsReplica() && !shard.isServing()));
     }
 
     // ---- As the request ----
@@ -526,42 +461,22 @@ final class Reading implements ReadRequest {
 
     @Override
     public void failed(ServiceException failure) {
-        Descriptor moved = failure.moved();
-        if (reads != null && moved != null) {
-            reads.shards.learn(moved);
-        }
-        KeyQuestion again = question;
-        if (again != null && (moved != null || mayTryElsewhere(failure)) && nanos() - terms.deadlineNanos() < 0) {
-            guarded(request, () -> KeyReads.send(reads(), caller, terms, again));
-        } else {
-            request.failed(failure);
-        }
+        request.failed(failure);
     }
 
     // ---- Steps ----
 
-    /** Goes on with a result, on the thread of the request. */
-    <T> void when(CompletableFuture<T> result, Consumer<T> then) {
-        Executor suspended = suspend();
-        var _ = result.whenComplete((value, failure) -> suspended.execute(() -> guarded(this, () -> {
-            if (failure != null) {
-                throw ServiceException.ofFuture(failure);
-            }
-            then.accept(value);
-        })));
-    }
-
     /** Goes on once this replica has applied all writes that were answered before this call. */
-    void afterRound(Runnable then) {
+    public void afterRound(Runnable then) {
         await(done -> replica.awaitCurrent(Consistency.LINEARIZABLE, patience(), done), then);
     }
 
-    private void await(Consumer<Consumer<@Nullable StoreException>> begin, Runnable then) {
+    protected void await(Consumer<Consumer<@Nullable StoreException>> begin, Runnable then) {
         await(this, begin, then);
     }
 
     /** Suspends a request until a callback is called. A failure ends the request. */
-    static void await(ReadRequest request, Consumer<Consumer<@Nullable StoreException>> begin, Runnable then) {
+    public static void await(ReadRequest request, Consumer<Consumer<@Nullable StoreException>> begin, Runnable then) {
         Executor suspended = request.suspend();
         QuickCallback resume = failure -> suspended.execute(() -> guarded(request, () -> {
             if (failure != null) {
@@ -573,7 +488,7 @@ final class Reading implements ReadRequest {
     }
 
     /** Takes a step on the thread of a request. A failure, such as a store that another one replaces, ends it. */
-    static void guarded(ReadRequest request, Runnable step) {
+    public static void guarded(ReadRequest request, Runnable step) {
         try {
             step.run();
         } catch (StoreException e) {

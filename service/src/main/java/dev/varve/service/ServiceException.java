@@ -115,7 +115,7 @@ public final class ServiceException extends RuntimeException {
     }
 
     /** Has no stack trace: the cause has one, and an overloaded server must not spend its time on others. */
-    ServiceException(Kind kind, String message, @Nullable Throwable cause) {
+    public ServiceException(Kind kind, String message, @Nullable Throwable cause) {
         this(kind, message, cause, cause instanceof CompactedException compacted ? compacted.oldest() : 0);
     }
 
@@ -136,18 +136,17 @@ public final class ServiceException extends RuntimeException {
     }
 
     /** Returns the descriptor of a shard that does not have the key of the request, or null. */
-    @Nullable
-    Descriptor moved() {
+    public @Nullable Descriptor moved() {
         return getCause() instanceof StoreException failure ? WrongShard.of(failure) : null;
     }
 
     /** Returns whether a read has failed only because of the replica that it has asked. */
-    boolean concernsReplica() {
+    public boolean concernsReplica() {
         return kind == Kind.NO_LEADER || kind == Kind.STOPPING || kind == Kind.NOT_READY;
     }
 
     /** Like {@link #ofRead}, for the failure of a future or a call. A read without an answer has changed nothing. */
-    static ServiceException ofFuture(@Nullable Throwable failure) {
+    public static ServiceException ofFuture(@Nullable Throwable failure) {
         ServiceException own =
                 ofRead(requireNonNull(failure instanceof CompletionException ? failure.getCause() : failure));
         return own.kind == Kind.OUTCOME_UNKNOWN
@@ -156,7 +155,7 @@ public final class ServiceException extends RuntimeException {
     }
 
     /** The failure of a write. */
-    static ServiceException ofWrite(StoreException failure) {
+    public static ServiceException ofWrite(StoreException failure) {
         return of(failure, Kind.WRITE_FAILED);
     }
 

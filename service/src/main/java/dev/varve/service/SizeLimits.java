@@ -40,7 +40,7 @@ public record SizeLimits(int keyBytesMax, int valueBytesMax, int writeBytesMax, 
      *
      * @throws ServiceException if the command is too large
      */
-    void check(Command command) {
+    public void check(Command command) {
         if (command.conditions().size() > CONDITIONS_MAX) {
             throw new ServiceException(
                     ServiceException.Kind.TOO_LARGE,

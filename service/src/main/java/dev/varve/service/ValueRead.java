@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  * A read of one key. Memory alone answers most. Others need the disk, memory for a large value, another replica, or the
  * log's decision whether the key has expired.
  */
-final class ValueRead {
+public final class ValueRead {
 
     private final Reading reading;
     private final Store store;
@@ -34,7 +34,7 @@ final class ValueRead {
 
     private boolean isFromElsewhere;
 
-    ValueRead(Reading reading, byte[] key, ValueReader reader, boolean lengthOnly) {
+    public ValueRead(Reading reading, byte[] key, ValueReader reader, boolean lengthOnly) {
         RevisionToken token = reading.terms.known();
         this.reading = reading;
         this.store = reading.store;
@@ -45,7 +45,7 @@ final class ValueRead {
     }
 
     /** Answers at once if the value is in memory, or gets what is missing and reads again. */
-    void begin() {
+    public void begin() {
         requireRight();
         reading.noteRead(key);
         reading.mark();
@@ -117,7 +117,7 @@ final class ValueRead {
                     version.revision(),
                     expiresInMillis(reading.replica, version.deadlineMicros()),
                     reading.revision(key, version.revision()),
-                    reading.lag);
+                    reading.lag());
         }
     }
 
@@ -135,7 +135,7 @@ final class ValueRead {
                     entry.revision(),
                     expiresInMillis(reading.replica, lookup.deadlineMicros()),
                     reading.revision(key, entry.revision()),
-                    reading.lag);
+                    reading.lag());
         }
     }
 
@@ -175,11 +175,11 @@ final class ValueRead {
     }
 
     /** Returns the time until a key expires, on the clock of this node; -1 if its deadline is 0. */
-    static long expiresInMillis(Replica replica, long deadlineMicros) {
+    public static long expiresInMillis(Replica replica, long deadlineMicros) {
         return deadlineMicros == 0 ? -1 : millisUntil(deadlineMicros, replica.timeMicros());
     }
 
-    static long millisUntil(long deadlineMicros, long nowMicros) {
+    public static long millisUntil(long deadlineMicros, long nowMicros) {
         return Math.max(0, (deadlineMicros - nowMicros) / 1_000);
     }
 

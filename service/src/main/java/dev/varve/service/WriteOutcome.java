@@ -5,7 +5,7 @@ import java.util.List;
 
 /**
  * Receives the outcome of a write. Exactly one method is called, once, on any thread and perhaps within
- * {@link KeyValueService#write}. It must be quick, and must not block or throw.
+ * {@code KeyValueService.write}. It must be quick, and must not block or throw.
  */
 public interface WriteOutcome {
 

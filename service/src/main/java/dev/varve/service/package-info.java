@@ -1,8 +1,8 @@
 /**
  * What a client can ask of a node, whatever the protocol.
  *
- * <p>{@link dev.varve.service.KeyValueService} reads and writes keys. A front end, such as the HTTP port, decodes a
- * request, calls the service, and encodes what the service tells it:
+ * <p>{@link dev.varve.service.routing.KeyValueService} reads and writes keys. A front end, such as the HTTP port,
+ * decodes a request, calls the service, and encodes what the service tells it:
  *
  * {@snippet class=dev.varve.service.ManualExamples region=calls :
  * service.get(caller, key, new ReadTerms(Consistency.LINEARIZABLE, null, null, deadlineNanos), reader);
@@ -14,26 +14,20 @@
  * that a damaged key is read from another replica. Every failure is a {@link dev.varve.service.ServiceException}; each
  * protocol has its own form for them. {@link dev.varve.service.admin} has the tasks of operators.
  *
- * <p>A write goes to the store, or with shards to the router of {@code sharding}. Most of this package reads. {@code
- * docs/architecture-shards.md} explains the protocol. Read the classes in this order:
+ * <p>This package has the terms of a request, and reads one replica. {@link dev.varve.service.routing} chooses that
+ * replica, and reads across nodes and shards. Read in this order:
  *
  * <ol>
- *   <li><b>One replica.</b> {@code KeyReads} finds it for a {@code KeyQuestion}. {@code Reading} waits until it is new
- *       enough, and checks the result. {@code ValueRead}, {@code OperationsRead} and {@code ItemsRead} read it. A
- *       server without shards needs nothing else for keys.
- *   <li><b>Another node's replica.</b> {@code ReplicaReads} asks the replicas in turn, paced by {@code Retries}. On the
- *       other node, {@code RemoteReads} begins the same read with a {@code ReplicaRequest}. {@code ReadCodec} declares
- *       the messages.
- *   <li><b>Several shards.</b> {@code ShardedRange}, {@code KeysRead}, {@code ShardedCount}, {@code ShardedSpace},
- *       {@code KeySpreads} and {@code SpanningRead} each ask the shards {@code ShardQuestion}s. The replicas answer by
- *       the {@code ShardHandlers}.
- *   <li><b>Snapshots.</b> {@code RangeEntries} streams from the {@code ShardSnapshots} of a read. A {@code
- *       RemoteSnapshot} is fetched in pages.
+ *   <li>{@code Caller} has the rights. {@code ReadTerms} and {@code WriteTerms} have what else a request demands. A
+ *       front end implements {@code WriteOutcome}, and a {@code ReadRequest} such as {@code ValueReader}.
+ *   <li>{@code Reading} waits until a replica is new enough, and checks the result.
+ *   <li>{@code ValueRead}, {@code ItemsRead} and {@code OperationsRead} read the replica. Operations see a {@code
+ *       ReadView}. If they meet the key of another shard, the {@code ReadRouter} continues the read.
  * </ol>
  *
  * <p>Threads: no call blocks, except where a method says so. A value in memory is returned within the call. What has to
  * wait goes on through {@link dev.varve.service.ReadRequest#suspend}. Work that waits for the disk runs on the {@link
- * dev.varve.service.ReadPool}. Work that waits for shards is a loop on a task, which {@code ShardReads.onTask} starts.
+ * dev.varve.service.ReadPool}.
  */
 @NullMarked
 package dev.varve.service;

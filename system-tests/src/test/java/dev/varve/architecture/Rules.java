@@ -80,6 +80,7 @@ final class Rules {
                     "group",
                     "users",
                     "members",
+                    "reconfiguration",
                     "levels",
                     "scans",
                     "transfer",

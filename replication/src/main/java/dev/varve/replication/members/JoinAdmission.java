@@ -44,7 +44,7 @@ public final class JoinAdmission {
     private static final long RECENT_NANOS = TimeUnit.MILLISECONDS.toNanos(1500);
 
     /** Further voters would slow down a sharded root, and add little safety. So further nodes join as learners. */
-    static final int SHARDED_VOTERS_MAX = 5;
+    public static final int SHARDED_VOTERS_MAX = 5;
 
     private final ReplicaNode replica;
     private final RaftTransport transport;
@@ -294,7 +294,7 @@ public final class JoinAdmission {
     }
 
     /** Returns whether a sharded root has enough voters without a node. A voter that lost its disk stays one. */
-    static boolean isSurplusVoter(RaftConfiguration members, String node) {
+    public static boolean isSurplusVoter(RaftConfiguration members, String node) {
         return members.voters().size() >= SHARDED_VOTERS_MAX && KnownMembers.member(members.voters(), node) == null;
     }
 

@@ -59,13 +59,13 @@ public final class KnownMembers {
     }
 
     /** Returns the member of a node, voting or not; null if it has none. */
-    static @Nullable String member(RaftConfiguration members, String node) {
+    public static @Nullable String member(RaftConfiguration members, String node) {
         String voter = member(members.voters(), node);
         return voter != null ? voter : member(members.learners(), node);
     }
 
     /** Returns the member of a node among the given ids, or null. */
-    static @Nullable String member(List<String> ids, String node) {
+    public static @Nullable String member(List<String> ids, String node) {
         return ids.stream()
                 .filter(each -> MessageIds.node(each).equals(node))
                 .findFirst()

@@ -69,8 +69,7 @@ public final class MemberRegister {
      *
      * @throws IOException if the row cannot be read
      */
-    @Nullable
-    Standing standing(String node) throws IOException {
+    public @Nullable Standing standing(String node) throws IOException {
         return decode(replica.state().get(Frames.SYSTEM, key(node), Long.MAX_VALUE, false));
     }
 
@@ -93,12 +92,12 @@ public final class MemberRegister {
     }
 
     /** Returns the standing for a node that does not vote. That of an operator's learner stays as it is. */
-    Standing asLearner(@Nullable Standing present) {
+    public Standing asLearner(@Nullable Standing present) {
         return present == Standing.LEARNER || !replica.state().isSharded() ? Standing.LEARNER : Standing.SPARE;
     }
 
     /** Returns whether {@link #standingNow} can tell the standing of a node. If not, loads it for a later call. */
-    boolean isLoaded(String node) {
+    public boolean isLoaded(String node) {
         try {
             StateMachine.Found found = replica.state().get(Frames.SYSTEM, key(node), Long.MAX_VALUE, true);
             if (found != null && found.isCold()) {
@@ -133,7 +132,7 @@ public final class MemberRegister {
      * @param standing null if the node has none
      * @param callback receives null once the row is committed, or why it is not
      */
-    void set(String node, @Nullable Standing standing, Consumer<@Nullable StoreException> callback) {
+    public void set(String node, @Nullable Standing standing, Consumer<@Nullable StoreException> callback) {
         if (standing == null) {
             write(FrameKind.DELETE, key(node), new byte[0], callback);
         } else {

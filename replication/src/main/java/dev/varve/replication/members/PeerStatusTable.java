@@ -324,8 +324,7 @@ public final class PeerStatusTable {
     }
 
     /** Returns the most up-to-date of the other nodes that can lead; null if there is none. */
-    @Nullable
-    String successor(List<String> voters) {
+    public @Nullable String successor(List<String> voters) {
         return successor(voters, 0);
     }
 

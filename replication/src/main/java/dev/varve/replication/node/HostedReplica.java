@@ -14,7 +14,7 @@ import dev.varve.replication.levels.LevelRequests;
 import dev.varve.replication.members.PeerStatusTable;
 import dev.varve.replication.members.ShardStatuses;
 import dev.varve.replication.members.ShardTime;
-import dev.varve.replication.members.VoterChange;
+import dev.varve.replication.reconfiguration.VoterChange;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.replication.users.ShardUsers;
 import dev.varve.storage.Store;

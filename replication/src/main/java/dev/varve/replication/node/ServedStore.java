@@ -2,7 +2,7 @@ package dev.varve.replication.node;
 
 import dev.varve.commands.Sender;
 import dev.varve.replication.members.ClusterView;
-import dev.varve.replication.members.MemberChange;
+import dev.varve.replication.reconfiguration.MemberChange;
 import dev.varve.replication.scans.ScanCursors;
 import dev.varve.replication.users.ServedUsers;
 import dev.varve.storage.StoreException;

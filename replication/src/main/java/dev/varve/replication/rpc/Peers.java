@@ -220,13 +220,8 @@ public final class Peers {
 
     // ---- Any replica ----
 
-    /** Calls the replicas of a shard {@linkplain #inTurn in turn}, again and again, until one answers. */
+    /** Calls the replicas of a shard {@linkplain #inTurn in turn}. If none answers, it throws the last failure. */
     public <Q, A> Answered<A> anyReplica(int shard, Rpc<Q, A> rpc, Q request, Deadline deadline) {
-        return new Backoff(deadline).repeat(() -> anyReplicaOnce(shard, rpc, request, deadline), rpc.mayPass());
-    }
-
-    /** Makes one round of {@link #anyReplica}. If no replica answers, it throws the last failure. */
-    public <Q, A> Answered<A> anyReplicaOnce(int shard, Rpc<Q, A> rpc, Q request, Deadline deadline) {
         Answers<A> round = inTurn(shard, rpc, request, deadline, Long.MAX_VALUE);
         Map.Entry<String, A> answer = round.values.firstEntry();
         if (answer != null) {

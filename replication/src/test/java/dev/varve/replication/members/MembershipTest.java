@@ -7,6 +7,8 @@ import dev.varve.commands.Sender;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.Outsider;
+import dev.varve.replication.reconfiguration.MemberChange;
+import dev.varve.replication.reconfiguration.Membership;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import java.util.ArrayDeque;

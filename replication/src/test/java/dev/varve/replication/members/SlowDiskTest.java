@@ -8,6 +8,7 @@ import dev.varve.commands.Sender;
 import dev.varve.replication.messages.Commands;
 import dev.varve.replication.node.InProcessCluster;
 import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.reconfiguration.MemberChange;
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Ticker;

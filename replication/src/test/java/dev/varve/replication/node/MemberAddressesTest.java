@@ -11,7 +11,7 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.MemberAddresses;
-import dev.varve.replication.members.MemberChange;
+import dev.varve.replication.reconfiguration.MemberChange;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;

@@ -2,7 +2,7 @@ package dev.varve.server.http;
 
 import dev.varve.protocol.EntriesJson;
 import dev.varve.protocol.KeysJson;
-import dev.varve.service.RangeEntries;
+import dev.varve.service.routing.RangeEntries;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 

@@ -4,11 +4,11 @@ import dev.varve.server.findings.Findings;
 import dev.varve.server.insight.Insight;
 import dev.varve.server.metrics.MetricsPage;
 import dev.varve.service.AuditLog;
-import dev.varve.service.KeyValueService;
 import dev.varve.service.admin.ClusterAdmin;
 import dev.varve.service.admin.UserAdmin;
 import dev.varve.service.backup.BackupService;
 import dev.varve.service.journal.Journal;
+import dev.varve.service.routing.KeyValueService;
 import dev.varve.service.waits.Waits;
 import dev.varve.service.watch.Watches;
 

@@ -11,7 +11,7 @@ import dev.varve.server.net.Refusals;
 import dev.varve.server.net.RequestMemory;
 import dev.varve.service.Caller;
 import dev.varve.service.Homes;
-import dev.varve.service.KeyValueService;
+import dev.varve.service.routing.KeyValueService;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayDeque;
 import java.util.ArrayList;

@@ -6,7 +6,7 @@ import dev.varve.replication.node.ServedStore;
 import dev.varve.service.Folders;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
-import dev.varve.service.ShardedSpace;
+import dev.varve.service.routing.ShardedSpace;
 import dev.varve.storage.KeyRange;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;

@@ -11,7 +11,7 @@ import dev.varve.replication.node.StandaloneStore;
 import dev.varve.service.Folders;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
-import dev.varve.service.ShardedSpace;
+import dev.varve.service.routing.ShardedSpace;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;

@@ -15,7 +15,7 @@ import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.Slice;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.User;
-import dev.varve.replication.members.MemberChange;
+import dev.varve.replication.reconfiguration.MemberChange;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.Shards;

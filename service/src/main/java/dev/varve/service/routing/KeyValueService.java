@@ -1,0 +1,381 @@
+package dev.varve.service.routing;
+
+import dev.varve.commands.Command;
+import dev.varve.commands.CommandRights;
+import dev.varve.commands.Outcome;
+import dev.varve.commands.RequestId;
+import dev.varve.commands.Write;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.users.User;
+import dev.varve.replication.node.Replica;
+import dev.varve.replication.node.ServedStore;
+import dev.varve.service.Caller;
+import dev.varve.service.CountsReader;
+import dev.varve.service.Homes;
+import dev.varve.service.ItemsQuery;
+import dev.varve.service.ItemsReader;
+import dev.varve.service.KeysReader;
+import dev.varve.service.Permission;
+import dev.varve.service.RangeQuery;
+import dev.varve.service.ReadPool;
+import dev.varve.service.ReadRequest;
+import dev.varve.service.ReadTerms;
+import dev.varve.service.Reading;
+import dev.varve.service.ResultsReader;
+import dev.varve.service.RevisionToken;
+import dev.varve.service.ServiceException;
+import dev.varve.service.SizeLimits;
+import dev.varve.service.ValueReader;
+import dev.varve.service.WriteOutcome;
+import dev.varve.service.WriteTerms;
+import dev.varve.service.counts.KeyCount;
+import dev.varve.service.counts.KeySpread;
+import dev.varve.sharding.Shards;
+import dev.varve.storage.Durability;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.format.ClusterLevel;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+import java.util.function.IntConsumer;
+import java.util.function.ToIntFunction;
+import org.jspecify.annotations.Nullable;
+
+/** Reads and writes keys for clients, whatever the protocol. Thread-safe. */
+public final class KeyValueService {
+
+    private final ServedStore served;
+    private final Shards shards;
+    private final ReadPool pool;
+    private final SizeLimits limits;
+    private final Homes homes;
+    private final ShardReads reads;
+    private final ShardedCount counts;
+
+    /** A level never falls. */
+    private volatile boolean hasRedisLevel;
+
+    /**
+     * A service on a store without shards.
+     *
+     * @param pool runs the reads that may wait for the disk
+     */
+    public KeyValueService(ServedStore served, ReadPool pool) {
+        this(new ShardReads(served, pool, 1, new FairBudget(0, 0)));
+    }
+
+    /** A service on the node that has these reads. */
+    public KeyValueService(ShardReads reads) {
+        this.reads = reads;
+        this.served = reads.served;
+        this.shards = Shards.of(served);
+        this.pool = reads.pool;
+        this.homes = new Homes(shards);
+        this.limits = SizeLimits.of(served.replica().store());
+        this.counts = new ShardedCount(reads);
+    }
+
+    /** The incarnation of the store, the first part of its {@linkplain RevisionToken revisions}. */
+    public long incarnation() {
+        return served.replica().store().incarnation();
+    }
+
+    /** The revision that a token stands for; 0, which no key has, if another incarnation of the store counted it. */
+    public long revisionOf(RevisionToken token) {
+        return token.incarnation() == incarnation() ? token.revision() : 0;
+    }
+
+    /** The durability that a write gets if it asks for this one: never less. */
+    public Durability durability(Durability asked) {
+        return served.replica().durability(asked);
+    }
+
+    /**
+     * Returns whether the data have {@link ClusterLevel#REDIS}. A follower knows that when it has applied the entry, or
+     * when one of its own writes has needed the level.
+     */
+    public boolean hasRedisLevel() {
+        if (!hasRedisLevel && level(Replica::level) >= ClusterLevel.REDIS) {
+            hasRedisLevel = true;
+        }
+        return hasRedisLevel;
+    }
+
+    /** See {@link Replica#freeLevel}. */
+    public int freeLevel() {
+        return level(Replica::freeLevel);
+    }
+
+    /** See {@link Replica#levelDue}. */
+    public int levelDue() {
+        return level(Replica::levelDue);
+    }
+
+    private int level(ToIntFunction<Replica> level) {
+        try {
+            return level.applyAsInt(served.replica());
+        } catch (StoreException e) { // The store is being replaced. The next request to it says so.
+            return 0;
+        }
+    }
+
+    // ---- Writes ----
+
+    /** Returns the lookup of the commands' shards. */
+    public Homes homes() {
+        return homes;
+    }
+
+    /**
+     * Returns a number that changes while this node logs or applies a large write, for which all others wait.
+     *
+     * @param home see {@link Homes#homeKey}
+     */
+    public long largeWriteSteps(byte[] home) {
+        try {
+            Replica replica = shards.isSharded()
+                    ? shards.host().replica(shards.map().shardWith(home).id())
+                    : served.replica();
+            return replica == null ? 0 : replica.store().state().partSteps();
+        } catch (StoreException e) { // The store is being replaced.
+            return 0;
+        }
+    }
+
+    /**
+     * Makes changes, on whatever node leads. Writes of one thread with a common key take effect in the order of the
+     * calls, as long as the leader stays, and unless one of them {@linkplain Homes#maySpan may span shards}. The caller
+     * needs the rights of {@link CommandRights}.
+     */
+    public void write(Caller caller, Write write, WriteTerms terms, WriteOutcome outcome) {
+        Command command;
+        try {
+            Caller now = caller.current();
+            command = write.command(now.sender());
+            StoreException refusal = CommandRights.refusal(now.user(), command);
+            if (refusal != null) {
+                outcome.failed(caller.refusal(ServiceException.ofWrite(refusal)));
+                return;
+            }
+            now.require(Permission.WRITE); // Even a command that changes nothing can log its name, or raise the level.
+            limits.check(command);
+        } catch (ServiceException e) { // Such as a secret that has just expired.
+            outcome.failed(e);
+            return;
+        }
+        byte[] name = terms.idempotencyKey();
+        Command named = name == null ? command : command.named(RequestId.ofClient(name, command));
+        Consumer<Outcome> callback = ended -> {
+            if (!hasRedisLevel && ended instanceof Outcome.Committed && command.level() >= ClusterLevel.REDIS) {
+                hasRedisLevel = true;
+            }
+            tell(caller, !command.operations().isEmpty(), ended, outcome);
+        };
+        if (shards.isSharded()) {
+            shards.router().submit(named, terms.deadlineNanos(), callback);
+        } else { // If shards are enabled meanwhile, the root hands the write over.
+            Durability durability = Objects.requireNonNullElse(terms.durability(), Durability.MAJORITY);
+            served.replica().submit(named, durability, terms.deadlineNanos(), callback);
+        }
+    }
+
+    private static void tell(Caller caller, boolean hasResults, Outcome ended, WriteOutcome outcome) {
+        switch (ended) {
+            case Outcome.Committed done
+            when hasResults && done.results().isEmpty() ->
+                outcome.failed(new ServiceException(
+                        ServiceException.Kind.OUTCOME_UNKNOWN,
+                        "the write was made, but its results are not remembered"));
+            case Outcome.Committed done -> outcome.committed(done.revision(), done.results());
+            case Outcome.ConditionFailed unmet -> outcome.conditionFailed(unmet.condition(), unmet.keyRevision());
+            case Outcome.Failed failed -> outcome.failed(caller.refusal(ServiceException.ofWrite(failed.failure())));
+        }
+    }
+
+    // ---- Reads ----
+
+    /** Applies operations that {@linkplain Operation#onlyReads only read}, as of one moment. */
+    public void read(Caller caller, List<Operation> operations, ReadTerms terms, ResultsReader reader) {
+        KeyReads.start(reads, caller, terms, new KeyQuestion.Operations(operations, false, reader));
+    }
+
+    /** Reads the value of a key. The caller needs the right to read it. */
+    public void get(Caller caller, byte[] key, ReadTerms terms, ValueReader reader) {
+        KeyReads.start(reads, caller, terms, new KeyQuestion.Value(key, false, terms.known(), reader));
+    }
+
+    /** Reads the length of a value from the index. */
+    public void length(Caller caller, byte[] key, ReadTerms terms, ValueReader reader) {
+        KeyReads.start(reads, caller, terms, new KeyQuestion.Value(key, true, terms.known(), reader));
+    }
+
+    /** Reads a range. The caller needs the right to read every key that can be in it. */
+    public void range(Caller caller, RangeQuery query, ReadTerms terms, RangeReader reader) {
+        readRanges(caller, terms, reader, reading -> {
+            if (hasShards(reading)) {
+                reads.onTask(caller, reader, () -> {
+                    ShardedRange.Opened opened = new ShardedRange(reads, query).open(caller, terms);
+                    return () -> reader.range(
+                            new RangeEntries(reading, reads, query, opened),
+                            opened.revision(),
+                            opened.snapshots().lag());
+                });
+            } else {
+                caller.current().require(Permission.READ, query); // Rights that were revoked before are gone now.
+                reader.range(new RangeEntries(reading, reads, query, null), reading.store.revision(), reading.lag());
+            }
+        });
+    }
+
+    /** Reads one page of the members of a collection. The caller needs the right to read the key. */
+    public void items(Caller caller, ItemsQuery query, ReadTerms terms, ItemsReader reader) {
+        KeyReads.start(reads, caller, terms, new KeyQuestion.Items(query, reader));
+    }
+
+    /**
+     * Reads the keys in the ranges of the reader that the caller may read. Others are left out.
+     *
+     * @param cursor 0 for all keys, or a {@linkplain #cursor cursor} of any node for those that follow its key
+     */
+    public void keys(Caller caller, long cursor, ReadTerms terms, KeysReader reader) {
+        if (cursor == 0) {
+            keys(caller, null, terms, reader);
+            return;
+        }
+        Executor suspended = reader.suspend();
+        served.cursors()
+                .find(
+                        caller.name(),
+                        cursor,
+                        terms.deadlineNanos(),
+                        key -> suspended.execute(() -> {
+                            if (key == null) {
+                                reader.failed(
+                                        new ServiceException(ServiceException.Kind.INVALID_ARGUMENT, "invalid cursor"));
+                            } else {
+                                keys(caller, key, terms, reader);
+                            }
+                        }));
+    }
+
+    /**
+     * Returns a cursor for the keys that follow this one. All nodes know it for some minutes, while this one runs.
+     *
+     * @param former the cursor with which the scan has come so far, or 0
+     * @param key null if the scan is complete; the cursor is 0 then
+     */
+    public long cursor(Caller caller, long former, byte @Nullable [] key) {
+        return served.cursors().advance(caller.name(), former, key);
+    }
+
+    private void keys(Caller caller, byte @Nullable [] after, ReadTerms terms, KeysReader reader) {
+        readRanges(caller, terms, reader, reading -> {
+            KeysRead keys = new KeysRead(reading, reads, reader, after);
+            if (hasShards(reading)) {
+                keys.beginInShard();
+            } else {
+                keys.beginInRoot();
+            }
+        });
+    }
+
+    /** Counts the keys in the ranges of the reader that the caller may read. Beyond 100,000 it estimates them. */
+    public void count(Caller caller, ReadTerms terms, CountsReader reader) {
+        readRanges(caller, terms, reader, reading -> {
+            Runnable inShards = () -> counts.count(caller, terms, reader);
+            if (hasShards(reading)) {
+                inShards.run();
+            } else {
+                reads.counter.count(reading, reader, inShards);
+            }
+        });
+    }
+
+    /**
+     * Returns where the keys lie that the caller may read in some ranges. The result never fails. It is an earlier one,
+     * or unknown, if the keys cannot be counted within the time to wait.
+     */
+    public CompletableFuture<KeySpread> spread(Caller caller, List<KeyRange> ranges, long waitNanosMax) {
+        return reads.spreads.of(caller.current().user(), ranges, waitNanosMax);
+    }
+
+    /** Returns what {@link #count} has last found for these ranges and these rights, or no keys. */
+    public KeyCount lastCount(Caller caller, List<KeyRange> ranges) {
+        User user = caller.current().user();
+        return shards.isSharded() ? counts.last(KeyCounter.readable(user, ranges)) : reads.counter.last(user, ranges);
+    }
+
+    /**
+     * Counts the other nodes that have every write that was answered before this call. A sharded cluster counts the
+     * replicas that have one write, less one.
+     *
+     * @param last the client's last write
+     * @param wanted the count is reported as soon as it reaches this number, else when the wait is over
+     * @param counted receives the count, on the thread of the request
+     */
+    public void replicas(
+            Caller caller,
+            Homes.Written last,
+            int wanted,
+            long waitUntilNanos,
+            ReadTerms terms,
+            ReadRequest request,
+            IntConsumer counted) {
+        if (shards.isSharded()) {
+            Executor suspended = request.suspend();
+            IntConsumer callback = count -> suspended.execute(() -> counted.accept(count));
+            shards.router()
+                    .countApplied(caller.tenant(), last.home(), last.revision(), wanted, waitUntilNanos, callback);
+            return;
+        }
+        read(caller, terms, request, reading -> {
+            Executor suspended = request.suspend();
+            reading.replica.countApplied(
+                    caller.tenant(),
+                    reading.store.revision(),
+                    wanted,
+                    waitUntilNanos,
+                    count -> suspended.execute(() -> counted.accept(count)));
+        });
+    }
+
+    /** Returns the cluster time as this node knows it, in microseconds since 1970. */
+    public long clusterMicros() {
+        return served.users().known().nowMicros();
+    }
+
+    /** Returns how many expired keys this node has deleted since its start. */
+    public long expiredKeys() {
+        return served.replicas().stream()
+                .mapToLong(replica -> replica.sequencerStats().expiry().expired())
+                .sum();
+    }
+
+    private boolean hasShards(Reading root) {
+        return shards.isSharded() || root.hasShards();
+    }
+
+    /** Starts a read of ranges, once the root has logged the time. Shards do that themselves, and need no root. */
+    private void readRanges(Caller caller, ReadTerms terms, ReadRequest request, Consumer<Reading> read) {
+        Reading.guarded(request, () -> {
+            Reading reading = new Reading(caller, served.replica(), pool, terms, request);
+            if (shards.isSharded()) {
+                read.accept(reading);
+            } else {
+                reading.whenCurrent(() -> reading.whenTimeIsLogged(() -> read.accept(reading)));
+            }
+        });
+    }
+
+    /** Starts a read of the root, once its state is as new as the terms demand. */
+    private void read(Caller caller, ReadTerms terms, ReadRequest request, Consumer<Reading> read) {
+        Reading.guarded(request, () -> {
+            Reading reading = new Reading(caller, served.replica(), pool, terms, request);
+            reading.whenCurrent(() -> read.accept(reading));
+        });
+    }
+}

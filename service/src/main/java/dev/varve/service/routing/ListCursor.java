@@ -1,0 +1,101 @@
+package dev.varve.service.routing;
+
+import static java.util.Objects.requireNonNull;
+
+import dev.varve.commands.users.ReadableRanges;
+import dev.varve.service.Folders;
+import dev.varve.service.RangeQuery;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.Order;
+import dev.varve.storage.StoredCursor;
+import dev.varve.storage.StoredKeys;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Iterates over the keys of a query within some parts of its range. It stops once in each folder, and then seeks past
+ * the folder. Each call may wait for the disk. Not thread-safe.
+ */
+final class ListCursor implements AutoCloseable {
+
+    /** What a move has reached. */
+    enum Found {
+        KEY,
+        FOLDER,
+        /** The end of a part, after which another part follows. */
+        NOTHING,
+        END
+    }
+
+    private final StoredKeys stored;
+    private final RangeQuery query;
+    private final List<KeyRange> parts;
+    private int part;
+
+    /** The range without the folders that were passed. */
+    private KeyRange rest;
+
+    /** Null if the next move has to seek. */
+    private @Nullable StoredCursor cursor;
+
+    private byte @Nullable [] folder;
+
+    /** @param parts ranges in ascending order, without overlaps */
+    ListCursor(StoredKeys stored, RangeQuery query, List<KeyRange> parts) {
+        this.stored = stored;
+        this.query = query;
+        this.parts = query.order() == Order.ASCENDING ? parts : parts.reversed();
+        this.rest = query.keys();
+    }
+
+    /** See {@link StoredCursor#longValueAhead}. */
+    int longValueAhead() {
+        return part < parts.size() ? open().longValueAhead() : 0;
+    }
+
+    Found next() {
+        folder = null;
+        if (part == parts.size()) {
+            return Found.END;
+        }
+        if (!open().next()) {
+            close();
+            return ++part == parts.size() ? Found.END : Found.NOTHING;
+        }
+        Folders folders = query.folders();
+        folder = folders == null ? null : folders.of(entry().key());
+        if (folder == null) {
+            return Found.KEY;
+        }
+        rest = Folders.after(rest, folder, query.order() == Order.ASCENDING);
+        close();
+        return Found.FOLDER;
+    }
+
+    /** The present key or folder. */
+    byte[] key() {
+        return folder != null ? folder : entry().key();
+    }
+
+    /** The cursor at the present key. */
+    StoredCursor entry() {
+        return requireNonNull(cursor, "the cursor stands at a key");
+    }
+
+    private StoredCursor open() {
+        if (cursor == null) {
+            // Values in a folder are never shown, so none is read ahead.
+            boolean readAhead = query.withValues() && query.folders() == null;
+            cursor = stored.keys(ReadableRanges.intersection(rest, parts.get(part)), query.order(), readAhead);
+        }
+        return cursor;
+    }
+
+    @Override
+    public void close() {
+        if (cursor != null) {
+            cursor.close();
+            cursor = null;
+        }
+    }
+}

@@ -1,0 +1,321 @@
+package dev.varve.service.routing;
+
+import static java.util.Objects.requireNonNull;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.replication.messages.BodyReader;
+import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.rpc.Backoff;
+import dev.varve.replication.rpc.Deadline;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.service.ServiceException;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.Order;
+import dev.varve.storage.Stored;
+import dev.varve.storage.StoredCursor;
+import dev.varve.storage.StoredKeys;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A snapshot that a replica on another node keeps for this one. It is read in pages, and each read waits for an answer.
+ * So only the threads of {@link ShardReads#waiting} may use it. Thread-safe, but its cursors are not.
+ */
+final class RemoteSnapshot implements StoredKeys {
+
+    /** The lease is renewed at this interval. */
+    static final long RENEW_MILLIS = 4000;
+
+    /** A page takes no further entry beyond this size. */
+    private static final int PAGE_BYTES = 128 << 10;
+
+    /** The memory of an entry besides its key and its value. */
+    private static final int ENTRY_BYTES = 96;
+
+    /** A page lacks longer values, since the reader first reserves memory for them: see {@link StoredCursor}. */
+    private static final int SHORT_BYTES = 256 << 10;
+
+    /** Pages grow, since most cursors end early. */
+    private static final int FIRST_ENTRIES = 32;
+
+    private static final int GROWTH = 8;
+    private static final long PAGE_MILLIS_MAX = 30_000;
+
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    private record Entry(byte[] key, Stored stored) {}
+
+    /** @param more whether further entries may follow the last one */
+    private record Page(List<Entry> entries, boolean more) {
+
+        @Nullable
+        Stored first() {
+            return entries.isEmpty() ? null : entries.getFirst().stored;
+        }
+    }
+
+    /** @param lengthMax the page has no longer values, except for heads */
+    record Query(boolean ofRows, KeyRange range, Order order, int lengthMax, int entriesMax) {
+
+        static Query ofOne(boolean isRow, byte[] key, int lengthMax) {
+            return new Query(isRow, KeyRange.closed(key, key), Order.ASCENDING, lengthMax, 1);
+        }
+
+        byte[] encode(long lease) {
+            BodyWriter out = new BodyWriter(ENTRY_BYTES).i64(lease).flag(ofRows);
+            out.range(range).flag(order == Order.DESCENDING);
+            return out.i32(lengthMax).i32(entriesMax).bytes();
+        }
+    }
+
+    private final ShardReads reads;
+    private final Peers peers;
+    private final Tenant tenant;
+    private final ShardQuestion.Origin origin;
+    private final long lease;
+    private volatile boolean released;
+
+    private RemoteSnapshot(ShardReads reads, Tenant tenant, ShardQuestion.Origin origin, long lease) {
+        this.reads = reads;
+        this.peers = reads.shards.host().peers();
+        this.tenant = tenant;
+        this.origin = origin;
+        this.lease = lease;
+    }
+
+    /** Returns a snapshot whose lease is renewed until {@link #release}. */
+    static RemoteSnapshot kept(ShardReads reads, Tenant tenant, ShardQuestion.Origin origin, long lease) {
+        RemoteSnapshot snapshot = new RemoteSnapshot(reads, tenant, origin, lease);
+        reads.later(snapshot::renew, RENEW_MILLIS);
+        return snapshot;
+    }
+
+    private void renew() {
+        if (!released) {
+            sendLease(false);
+            reads.later(this::renew, RENEW_MILLIS);
+        }
+    }
+
+    /** Lets the other node close the snapshot. If the message is lost, the lease expires. Never blocks. */
+    void release() {
+        released = true;
+        reads.later(() -> sendLease(true), 0); // A cancelled task could send nothing.
+    }
+
+    private void sendLease(boolean ends) {
+        byte[] body = encodeLease(lease, ends);
+        var _ = peers.send(origin.node(), origin.shard(), ReadCodec.LEASE, body, null, peers.in(RENEW_MILLIS));
+    }
+
+    static byte[] encodeLease(long lease, boolean ends) {
+        return new BodyWriter(Long.BYTES + 1).i64(lease).flag(ends).bytes();
+    }
+
+    @Override
+    public @Nullable Stored key(byte[] key, int lengthMax, boolean resident) {
+        return resident ? Stored.COLD : one(false, key, lengthMax);
+    }
+
+    @Override
+    public @Nullable Stored find(byte[] key, boolean resident) {
+        return key(key, -1, resident);
+    }
+
+    @Override
+    public @Nullable Stored row(byte[] rowKey, int lengthMax, boolean resident) {
+        return resident ? Stored.COLD : one(true, rowKey, lengthMax);
+    }
+
+    private @Nullable Stored one(boolean isRow, byte[] key, int lengthMax) {
+        return ask(Query.ofOne(isRow, key, lengthMax)).first();
+    }
+
+    /** Asks for some keys at once. The result ends before the first key whose question has failed. */
+    List<@Nullable Stored> several(List<byte[]> keys, int lengthMax) {
+        Deadline deadline = peers.in(PAGE_MILLIS_MAX);
+        List<CompletableFuture<Page>> pages = keys.stream()
+                .map(key -> send(Query.ofOne(false, key, lengthMax), deadline))
+                .toList();
+        List<@Nullable Stored> found = new ArrayList<>();
+        for (CompletableFuture<Page> page : pages) {
+            try {
+                found.add(page.join().first());
+            } catch (CompletionException e) {
+                return found;
+            }
+        }
+        return found;
+    }
+
+    @Override
+    public StoredCursor keys(KeyRange range, Order order, boolean readAhead) {
+        return new Cursor(false, range, order, readAhead ? SHORT_BYTES : -1);
+    }
+
+    @Override
+    public StoredCursor rows(byte[] from, byte[] to, Order order, boolean readAhead) {
+        return new Cursor(true, new KeyRange(from, to), order, ReadCodec.FREE_BYTES);
+    }
+
+    // ---- Messages ----
+
+    private CompletableFuture<Page> send(Query query, Deadline deadline) {
+        return peers.send(origin.node(), origin.shard(), ReadCodec.PAGE, query.encode(lease), tenant, deadline)
+                .thenApply(body -> ReadCodec.answer(body).result())
+                .thenApply(in -> new Page(in.list(() -> entry(in)), in.flag()));
+    }
+
+    /** Waits for a page. It asks again while the other node lacks memory, or the user has its share of the calls. */
+    private Page ask(Query query) {
+        Deadline deadline = peers.in(PAGE_MILLIS_MAX);
+        Backoff backoff = new Backoff(deadline);
+        while (true) {
+            try {
+                return send(query, deadline).join();
+            } catch (CompletionException e) {
+                ServiceException failure = ServiceException.ofFuture(e);
+                if (failure.kind() != ServiceException.Kind.NOT_READY
+                        && failure.kind() != ServiceException.Kind.OVERLOADED) {
+                    throw failure;
+                }
+                backoff.pauseOrThrow(failure);
+            }
+        }
+    }
+
+    private static Entry entry(BodyReader in) {
+        return new Entry(in.longBytes(), ReadCodec.stored(in));
+    }
+
+    /** Answers the question for a page, on the node that has the snapshot. May wait for the disk. */
+    static void answer(ReplicaRequest request, StoredKeys snapshot, BodyReader in) {
+        Query query =
+                new Query(in.flag(), in.range(), in.flag() ? Order.DESCENDING : Order.ASCENDING, in.i32(), in.i32());
+        List<Entry> entries = new ArrayList<>();
+        long bytes = 0;
+        boolean more = false;
+        try (StoredCursor cursor = query.ofRows
+                ? snapshot.rows(Descriptor.start(query.range), requireNonNull(query.range.end()), query.order, false)
+                : snapshot.keys(query.range, query.order, false)) {
+            while (!more && cursor.next()) {
+                int length = cursor.valueLength();
+                boolean withValue = cursor.isHead() || length <= query.lengthMax;
+                if (withValue && length > SHORT_BYTES) {
+                    request.hold(length);
+                }
+                byte[] value = withValue ? cursor.value() : null;
+                Stored stored = new Stored(cursor.revision(), cursor.deadlineMicros(), cursor.isHead(), length, value);
+                entries.add(new Entry(cursor.key(), stored));
+                bytes += (long) ENTRY_BYTES + entries.getLast().key.length + (withValue ? length : 0);
+                more = entries.size() >= query.entriesMax || bytes >= PAGE_BYTES;
+            }
+        }
+        Page page = new Page(entries, more);
+        request.answer(bytes, out -> write(page, out));
+    }
+
+    private static void write(Page page, BodyWriter out) {
+        out.list(page.entries, entry -> ReadCodec.stored(out.longBytes(entry.key), entry.stored));
+        out.flag(page.more);
+    }
+
+    private final class Cursor implements StoredCursor {
+        private final boolean ofRows;
+        private final Order order;
+        private final int lengthMax;
+        private final Deque<Entry> ahead = new ArrayDeque<>();
+
+        /** The range after the fetched entries; null at the end. */
+        private @Nullable KeyRange rest;
+
+        private int entriesMax = FIRST_ENTRIES;
+        private @Nullable Entry current;
+
+        Cursor(boolean ofRows, KeyRange range, Order order, int lengthMax) {
+            this.ofRows = ofRows;
+            this.order = order;
+            this.lengthMax = lengthMax;
+            this.rest = range;
+        }
+
+        private @Nullable Entry peek() {
+            KeyRange range = rest;
+            if (ahead.isEmpty() && range != null && !range.isEmpty()) {
+                Page page = ask(new Query(ofRows, range, order, lengthMax, entriesMax));
+                ahead.addAll(page.entries);
+                byte[] last = page.more ? page.entries.getLast().key : null;
+                rest = last == null ? null : order == Order.ASCENDING ? range.after(last) : range.before(last);
+                entriesMax = Math.min(PAGE_BYTES, GROWTH * entriesMax);
+            }
+            return ahead.peek();
+        }
+
+        @Override
+        public boolean next() {
+            current = peek() == null ? null : ahead.remove();
+            return current != null;
+        }
+
+        @Override
+        public int longValueAhead() {
+            Entry next = lengthMax == SHORT_BYTES ? peek() : null;
+            return next == null || next.stored.value() != null ? 0 : next.stored.length();
+        }
+
+        @Override
+        public boolean hasBuffered() {
+            return !ahead.isEmpty() || rest == null;
+        }
+
+        private Stored stored() {
+            return requireNonNull(current).stored;
+        }
+
+        @Override
+        public byte[] key() {
+            return requireNonNull(current).key;
+        }
+
+        @Override
+        public byte[] value() {
+            Stored whole = stored().value() != null ? stored() : one(ofRows, key(), Integer.MAX_VALUE);
+            return requireNonNull(
+                    requireNonNull(whole, "a key of a snapshot is gone").value());
+        }
+
+        @Override
+        public boolean isHead() {
+            return stored().isHead();
+        }
+
+        @Override
+        public int valueLength() {
+            return stored().length();
+        }
+
+        @Override
+        public long revision() {
+            return stored().revision();
+        }
+
+        @Override
+        public long deadlineMicros() {
+            return stored().deadlineMicros();
+        }
+
+        /** Returns 0. {@link ShardSnapshot} has the revision that clients see. */
+        @Override
+        public long snapshotRevision() {
+            return 0;
+        }
+
+        @Override
+        public void close() {}
+    }
+}

@@ -1,0 +1,185 @@
+package dev.varve.service.routing;
+
+import dev.varve.commands.shards.TwoRounds.Mark;
+import dev.varve.commands.shards.TwoRounds.Shown;
+import dev.varve.commands.shards.TwoRounds.Wanted;
+import dev.varve.protocol.SpaceUsage;
+import dev.varve.replication.rpc.Empty;
+import dev.varve.service.Caller;
+import dev.varve.service.Permission;
+import dev.varve.service.ServiceException;
+import dev.varve.service.counts.KeyCount;
+import dev.varve.service.counts.KeySpread;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.Snapshot;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoredKeys;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+
+/**
+ * How a replica answers each {@link ShardQuestion}. A handler never blocks: what it has waited for goes on in the read
+ * pool. It checks <em>after</em> its read that the shard still has the keys.
+ */
+final class ShardHandlers {
+
+    /** Round one waits for the prepared rows of so many keys. Round two would fail because of such a row. */
+    private static final int AWAITED_KEYS_MAX = 16;
+
+    private ShardHandlers() {}
+
+    /** Under a lock, the replica waits for the lock's revision instead of a ReadIndex round. */
+    static void snapshot(
+            RoutedReading reading,
+            List<KeyRange> ranges,
+            boolean scans,
+            long locked,
+            long floor,
+            Consumer<ShardSnapshot> done) {
+        Runnable open = () -> reading.whenTimeIsLogged(() -> done.accept(open(reading, ranges)));
+        Runnable begin = () -> {
+            reading.requireOwn(ShardReads.hull(ranges));
+            reading.whenApplied(
+                    locked, () -> reading.whenRaised(floor, scans ? () -> reading.afterPrepared(ranges, open) : open));
+        };
+        if (locked == ShardQuestion.UNLOCKED) {
+            reading.whenCurrent(begin);
+        } else {
+            begin.run();
+        }
+    }
+
+    private static ShardSnapshot open(RoutedReading reading, List<KeyRange> ranges) {
+        Runnable hold = reading.hold();
+        Runnable release = hold;
+        try {
+            long settled = reading.settledRevision();
+            reading.mark();
+            Snapshot snapshot = reading.snapshot();
+            release = () -> {
+                snapshot.close();
+                hold.run();
+            };
+            reading.requireOwn(ShardReads.hull(ranges));
+            reading.requireUsers();
+            boolean metPrepared = ranges.stream().anyMatch(reading::meetsPrepared);
+            return new ShardSnapshot(
+                    ranges,
+                    StoredKeys.of(snapshot),
+                    new ShardSnapshot.Local(reading.replica, snapshot),
+                    release,
+                    metPrepared || reading.isStale() ? settled : snapshot.revision(),
+                    metPrepared,
+                    reading.lag(),
+                    reading.replica.timeMicros(),
+                    reading.nanos());
+        } catch (RuntimeException | Error e) {
+            release.run();
+            throw e;
+        }
+    }
+
+    /** Only a replica knows whether the shard needs a raise. A child that is split off later inherits the revision. */
+    static void raise(RoutedReading reading, List<KeyRange> ranges, long floor, Consumer<Empty> done) {
+        reading.whenRaised(floor, () -> {
+            reading.requireOwn(ShardReads.hull(ranges));
+            reading.reads.shards.router().answered(reading.store.revision());
+            done.accept(Empty.EMPTY);
+        });
+    }
+
+    static void count(RoutedReading reading, List<KeyRange> ranges, Consumer<KeyCount> done) {
+        KeyRange hull = ShardReads.hull(ranges);
+        Runnable count = () -> whenCounted(reading, hull, reading.reads.counter.count(reading, ranges), counted -> {
+            reading.requireUsers();
+            done.accept(counted);
+        });
+        whenOwn(reading, hull, () -> reading.afterPrepared(ranges, () -> reading.whenTimeIsLogged(count)));
+    }
+
+    static void spread(RoutedReading reading, List<KeyRange> ranges, Consumer<KeySpread> done) {
+        KeyRange hull = ShardReads.hull(ranges);
+        whenOwn(reading, hull, () -> whenCounted(reading, hull, reading.reads.counter.spread(reading, ranges), done));
+    }
+
+    static void space(RoutedReading reading, KeyRange range, ShardedSpace.Query query, Consumer<SpaceUsage> done) {
+        ShardedSpace.Counter counter = reading.reads.others().space;
+        if (counter == null) {
+            throw new ServiceException(ServiceException.Kind.NOT_READY, "a node with a replica is starting");
+        }
+        whenOwn(reading, range, () -> whenCounted(reading, range, counter.count(reading.replica, range, query), done));
+    }
+
+    private static void whenOwn(RoutedReading reading, KeyRange hull, Runnable then) {
+        reading.whenCurrent(() -> {
+            reading.requireOwn(hull);
+            then.run();
+        });
+    }
+
+    private static <T> void whenCounted(
+            RoutedReading reading, KeyRange hull, CompletableFuture<T> count, Consumer<T> done) {
+        reading.when(count, counted -> {
+            reading.requireOwn(hull);
+            done.accept(counted);
+        });
+    }
+
+    /** Only round two decides whether this answer counts. */
+    static void roundOne(
+            RoutedReading reading,
+            KeyRange hull,
+            List<Wanted> keys,
+            int bytesMax,
+            boolean isSent,
+            Consumer<Shown> done) {
+        reading.afterRound(() -> {
+            Caller now = reading.caller.current();
+            keys.forEach(wanted -> now.require(Permission.READ, wanted.key()));
+            reading.requireOwn(hull);
+            reading.mark();
+            List<KeyRange> prepared = keys.stream()
+                    .map(Wanted::key)
+                    .filter(reading::meetsPrepared)
+                    .limit(AWAITED_KEYS_MAX)
+                    .map(key -> KeyRange.closed(key, key))
+                    .toList();
+            reading.afterPrepared(prepared, () -> show(reading, keys, bytesMax, isSent, done));
+        });
+    }
+
+    private static void show(
+            RoutedReading reading, List<Wanted> keys, int bytesMax, boolean isSent, Consumer<Shown> done) {
+        reading.requireTime();
+        boolean isLarge = isSent && bytesMax > ReadCodec.FREE_BYTES;
+        Runnable free = isLarge ? reading.reads.hold(reading.caller.tenant(), 2L * bytesMax) : () -> {};
+        try {
+            Shown shown;
+            try (Snapshot snapshot = reading.snapshot()) {
+                StoredKeys all = StoredKeys.of(snapshot);
+                shown = reading.recentWrites()
+                        .show(keys, bytesMax, snapshot.revision(), key -> all.key(key.key(), key.lengthMax(), false));
+            }
+            reading.requireUsers();
+            if (!reading.hasTime() && reading.mayBeOverdue(shown.mark().earliestMicros())) {
+                reading.whenTimeIsLogged(() -> show(reading, keys, bytesMax, isSent, done));
+            } else {
+                done.accept(shown);
+            }
+        } finally {
+            free.run();
+        }
+    }
+
+    static void roundTwo(RoutedReading reading, KeyRange hull, List<byte[]> keys, Mark mark, Consumer<Boolean> done) {
+        reading.afterRound(() -> {
+            reading.requireOwn(hull);
+            Store store = reading.store;
+            boolean isUnchanged = reading.recentWrites()
+                    .isUnchanged(keys, mark, store.reader().newest(), store.revision(), reading.latestMicros());
+            reading.requireUsers();
+            done.accept(isUnchanged);
+        });
+    }
+}

@@ -1,0 +1,312 @@
+package dev.varve.service.routing;
+
+import static java.util.Objects.requireNonNull;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.Consistency;
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.quotas.QuotaMeters;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.LockMemory;
+import dev.varve.commands.shards.ReadLocks;
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.commands.sharing.ThreadShare;
+import dev.varve.redis.KeyStretches;
+import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.rpc.Deadline;
+import dev.varve.replication.rpc.Empty;
+import dev.varve.replication.rpc.Tasks;
+import dev.varve.service.AccessControl;
+import dev.varve.service.AuditLog;
+import dev.varve.service.Caller;
+import dev.varve.service.ReadPool;
+import dev.varve.service.ReadRequest;
+import dev.varve.service.ReadRouter;
+import dev.varve.service.ReadTerms;
+import dev.varve.service.Reading;
+import dev.varve.service.ServiceException;
+import dev.varve.sharding.Shards;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.io.Ticker;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The shared access of one node's reads to the shards: {@code docs/architecture-shards.md}. Without shards it
+ * sends nothing. Thread-safe.
+ */
+public final class ShardReads implements ReadRouter {
+
+    /** Faults that a test can switch on, to show that its checks find them. */
+    enum PlantedBug {
+        IGNORES_PREPARED,
+        CONFIRMS_NO_LOCK,
+        RAISES_NO_SHARD
+    }
+
+    final ServedStore served;
+    final Shards shards;
+    final ReadPool pool;
+
+    /** The threads for work that waits for another node. That node needs its pool for it, and may wait for ours. */
+    final ReadPool waiting;
+
+    final Tasks tasks;
+    final ReplicaReads replicas = new ReplicaReads(this);
+    final KeyCounter counter;
+    final KeySpreads spreads = new KeySpreads(this);
+
+    /** The snapshots that requests have not taken over. A front end may give up a request without notice. */
+    final Leases<ShardSnapshots> unclaimed = new Leases<>(this, ShardSnapshots::close);
+
+    private final Ticker ticker;
+    private final FairBudget memory;
+    private volatile @Nullable RemoteReads others;
+
+    @GuardedBy("this")
+    private @Nullable ReadLocks locks;
+
+    private volatile QuotaMeters quotas = QuotaMeters.NONE;
+
+    /** Set only by tests. */
+    volatile @Nullable PlantedBug bug;
+
+    /**
+     * Creates the reads of a node.
+     *
+     * @param threads the size of the pool
+     * @param memory the memory for large answers
+     */
+    public ShardReads(ServedStore served, ReadPool pool, int threads, FairBudget memory) {
+        this.served = served;
+        this.shards = Shards.of(served);
+        this.pool = pool;
+        this.waiting = pool.forWaiting(new ThreadShare(Math.max(1, threads / 4)));
+        this.counter = new KeyCounter(pool, served::nanos);
+        this.memory = memory;
+        this.ticker = served.replica().store().state().environment().ticker();
+        ShardHost host = served.shards();
+        this.tasks =
+                host == null ? new Tasks("reads", pool::goOn) : host.peers().tasks();
+    }
+
+    /** Starts to answer the reads of other nodes. Called at most once. */
+    public void answerOthers(EncodedOperation.Decoder decoder, AuditLog audit) {
+        RemoteReads answers = new RemoteReads(this, new AccessControl(served, audit, null, false, false), decoder);
+        others = answers;
+        ShardHost host = served.shards();
+        if (host != null) {
+            answers.serve(host);
+        }
+    }
+
+    /** Notes the reads of keys in these meters from now on. */
+    public void noteIn(QuotaMeters meters) {
+        quotas = meters;
+    }
+
+    /** Returns the stretches for {@code RANDOMKEY} in transactions and scripts. */
+    public KeyStretches stretches() {
+        return spreads;
+    }
+
+    RemoteReads others() {
+        return requireNonNull(others, "this node does not answer others");
+    }
+
+    @Override
+    public Shards shards() {
+        return shards;
+    }
+
+    @Override
+    public QuotaMeters quotas() {
+        return quotas;
+    }
+
+    @Override
+    public boolean ignoresPrepared() {
+        return has(PlantedBug.IGNORES_PREPARED);
+    }
+
+    @Override
+    public Spanning span(
+            Reading reading,
+            List<Operation> operations,
+            List<byte[]> named,
+            boolean needsLocks,
+            byte @Nullable [] met) {
+        return new SpanningRead(this, reading, operations, named, needsLocks, met);
+    }
+
+    // ---- Finding shards ----
+
+    /** Cuts ranges at the boundaries of the shards. Returns the ranges of each shard that has some, all in order. */
+    List<List<KeyRange>> cut(List<KeyRange> ranges) {
+        if (ranges.isEmpty()) {
+            return List.of();
+        }
+        return shards.map().shardsIn(hull(ranges)).stream()
+                .map(shard -> clip(ranges, shard.descriptor()))
+                .filter(own -> !own.isEmpty())
+                .toList();
+    }
+
+    /** Returns the parts of some ranges that a shard has. */
+    static List<KeyRange> clip(List<KeyRange> ranges, Descriptor shard) {
+        return ranges.stream().map(shard::clip).filter(own -> !own.isEmpty()).toList();
+    }
+
+    /** Returns the smallest range around some ranges, which are in order. */
+    static KeyRange hull(List<KeyRange> ranges) {
+        return new KeyRange(ranges.getFirst().start(), ranges.getLast().end());
+    }
+
+    /** Returns the replica of a shard on this node if it can answer a read now, or null. */
+    @Nullable
+    ShardReplica serving(int shard, Consistency consistency) {
+        ShardReplica replica = shards.host().replica(shard);
+        return replica != null && serves(replica, consistency) ? replica : null;
+    }
+
+    /** A stale read needs no leader. But a replica that has left its group would fall behind without end. */
+    boolean serves(ShardReplica replica, Consistency consistency) {
+        return replica.shardView().trouble() == null
+                && (replica.isServing()
+                        || (consistency == Consistency.STALE
+                                && replica.isCurrent(consistency)
+                                && shards.map()
+                                        .nodes(replica.shard())
+                                        .contains(shards.host().node())));
+    }
+
+    // ---- Tasks ----
+
+    /** Runs work on a task, and then the step that it returns on the thread of the request. A failure ends that. */
+    void onTask(Caller caller, ReadRequest request, Supplier<Runnable> work) {
+        Executor suspended = request.suspend();
+        Consumer<Throwable> fail = e -> suspended.execute(() -> request.failed(ServiceException.ofFuture(e)));
+        CompletableFuture<Empty> task = tasks.start(caller.tenant(), () -> {
+            try {
+                Runnable next = work.get();
+                suspended.execute(() -> Reading.guarded(request, next));
+            } catch (RuntimeException | Error e) { // The request has to be answered all the same.
+                fail.accept(e);
+            }
+            return Empty.EMPTY;
+        });
+        if (task.isCompletedExceptionally()) { // The user has its share of the tasks.
+            fail.accept(task.exceptionNow());
+        } else {
+            request.cancelIfClientLeaves(task);
+        }
+    }
+
+    /** Lets a task wait for work on a pool. Work that has begun is awaited to its end, since it uses snapshots. */
+    <T> T await(ReadPool threads, Caller caller, ReadTerms terms, Supplier<T> work) {
+        CompletableFuture<T> result = new CompletableFuture<>();
+        AtomicBoolean isTaken = new AtomicBoolean();
+        Runnable run = () -> {
+            if (!isTaken.getAndSet(true)) {
+                var _ = result.completeAsync(work, Runnable::run);
+            }
+        };
+        if (!threads.begin(caller.tenant(), run)) {
+            throw new ServiceException(ServiceException.Kind.OVERLOADED, "too many reads wait for a thread");
+        } else if (!at(terms.deadlineNanos()).await(result) && !isTaken.getAndSet(true)) {
+            throw ReadTerms.late();
+        }
+        try {
+            return result.join();
+        } catch (CompletionException e) {
+            if (e.getCause() instanceof Error stop) {
+                throw stop;
+            }
+            throw ServiceException.ofFuture(e);
+        }
+    }
+
+    // ---- Terms, users and locks ----
+
+    /**
+     * Returns the terms of a read on a sharded cluster. Neither a revision nor a replica's own state says how new
+     * another shard is.
+     *
+     * @param spans whether the read has keys in several shards
+     */
+    ReadTerms inShards(ReadTerms terms, boolean spans) {
+        if (terms.least() != null) {
+            terms.requireIncarnation(served.replica().store().incarnation());
+        } else if (!spans || terms.consistency() != Consistency.STALE) {
+            return terms;
+        }
+        return new ReadTerms(Consistency.LINEARIZABLE, null, terms.known(), terms.deadlineNanos());
+    }
+
+    /** Returns whether this node has the users as of a revision of the root. */
+    boolean hasUsers(long revision) {
+        return served.replica().store().state().visibleRevision() >= revision;
+    }
+
+    synchronized ReadLocks locks() {
+        if (locks == null) {
+            locks = new ReadLocks(shards.calls(), shards.environment().random().nextLong(), lockMemory());
+        }
+        return locks;
+    }
+
+    LockMemory lockMemory() {
+        return LockMemory.ofHeap(shards.environment().heapBytes());
+    }
+
+    boolean has(PlantedBug planted) {
+        return bug == planted;
+    }
+
+    // ---- Memory and time ----
+
+    /**
+     * Takes memory for work that must not wait for it: it holds locks, or memory on another node.
+     *
+     * @return the task that frees the memory, or null if there is none
+     */
+    @Nullable
+    Runnable tryHold(Tenant tenant, long bytes) {
+        long taken = Math.min(bytes, memory.capacity());
+        return memory.tryOverdraw(tenant, taken, memory.capacity() / 2) ? () -> memory.release(tenant, taken) : null;
+    }
+
+    /** Like {@link #tryHold}, for an answer. It fails so that another replica is asked. */
+    Runnable hold(Tenant tenant, long bytes) {
+        Runnable free = tryHold(tenant, bytes);
+        if (free == null) {
+            throw new ServiceException(
+                    ServiceException.Kind.NOT_READY,
+                    "node '" + shards.host().node() + "' has no free memory for the answer (--memory)");
+        }
+        return free;
+    }
+
+    long nanos() {
+        return ticker.nanos();
+    }
+
+    Deadline at(long nanos) {
+        return new Deadline(ticker, nanos);
+    }
+
+    /** Runs a task after a delay. It must not block. */
+    void later(Runnable task, long millis) {
+        shards.calls().later(task, millis);
+    }
+}

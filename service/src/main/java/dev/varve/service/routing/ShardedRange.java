@@ -1,0 +1,158 @@
+package dev.varve.service.routing;
+
+import dev.varve.commands.shards.LockSet;
+import dev.varve.commands.shards.ShardReply;
+import dev.varve.commands.users.ReadableRanges;
+import dev.varve.service.Caller;
+import dev.varve.service.Permission;
+import dev.varve.service.RangeQuery;
+import dev.varve.service.ReadTerms;
+import dev.varve.service.ServiceException;
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.Order;
+import dev.varve.storage.StoreException;
+import java.util.List;
+
+/**
+ * Opens the snapshots from which a range is streamed on a sharded cluster. They show one moment.
+ *
+ * <p>A page that its first shard fills needs no lock, unless a prepared row has one of its keys. Otherwise the range is
+ * locked in two shards, then in four, and so on, until the page is full. A listing of folders is a scan, and locks
+ * nothing. A first page raises all shards within its bounds, so a watch from its revision misses no write.
+ */
+final class ShardedRange {
+
+    /** A larger page is taken from all shards at once, since counting its entries first would take too long. */
+    private static final long COUNTED_ENTRIES_MAX = 10_000;
+
+    /** So many entries are passed to find out whether a page is full. The query may leave out most of them. */
+    private static final int COUNTED_STEPS_MAX = 100_000;
+
+    /** @param revision the snapshots have all writes of the page up to this commit revision */
+    record Opened(ShardSnapshots snapshots, long revision) {}
+
+    private final ShardReads reads;
+    private final RangeQuery query;
+
+    ShardedRange(ShardReads reads, RangeQuery query) {
+        this.reads = reads;
+        this.query = query;
+    }
+
+    /** Runs on a task. Each turn of the loop is an attempt with new snapshots. */
+    Opened open(Caller caller, ReadTerms asked) {
+        boolean scans = query.folders() != null;
+        boolean isFirstPage = query.keys().equals(query.asked());
+        int width = query.limit() > COUNTED_ENTRIES_MAX ? Integer.MAX_VALUE : 1;
+        boolean metPrepared = false;
+        boolean metBusyShard = false;
+        Retries retries = new Retries(reads, asked);
+        while (true) {
+            retries.requireTime();
+            Caller checked = caller.current();
+            checked.require(Permission.READ, query);
+            List<List<KeyRange>> shards = cut(checked, query.keys());
+            List<List<KeyRange>> taken = shards.subList(0, Math.min(width, shards.size()));
+            List<List<KeyRange>> later = shards.subList(taken.size(), shards.size());
+            boolean spans = (isFirstPage ? shards : cut(checked, query.asked())).size() > 1;
+            boolean raises = isFirstPage && spans && !reads.has(ShardReads.PlantedBug.RAISES_NO_SHARD);
+            ReadTerms terms = reads.inShards(asked, spans);
+            long floor = raises ? recentRevision() : 0;
+            try (ShardSnapshots snapshots = new ShardSnapshots(reads)) {
+                // 1. Open the first shards. Several of them show one moment only under locks.
+                long revision;
+                if (scans || taken.isEmpty() || (taken.size() == 1 && !metPrepared)) {
+                    List<ShardSnapshot> opened = openUnlocked(checked, terms, taken, floor, snapshots);
+                    if (!scans && opened.stream().anyMatch(ShardSnapshot::metPrepared)) {
+                        metPrepared = true;
+                        continue;
+                    }
+                    revision = opened.stream()
+                            .mapToLong(ShardSnapshot::revision)
+                            .min()
+                            .orElseGet(() -> reads.served.replica().store().revision());
+                } else {
+                    revision = openLocked(checked, terms, taken, floor, snapshots);
+                }
+
+                // 2. Take twice as many shards, unless the page is full.
+                if (!later.isEmpty() && !reads.await(snapshots.pool(), checked, terms, () -> isFull(snapshots))) {
+                    width = 2 * taken.size();
+                    continue;
+                }
+
+                // 3. Raise the shards that a first page does not show.
+                if (raises) {
+                    var _ = reads.tasks.inParallel(
+                            later, own -> reads.replicas.ask(checked, terms, ShardQuestion.raise(own, revision)));
+                }
+
+                // 4. Begin again if a shard was far ahead of the page, or has shown this node other rights.
+                if (raises && !metBusyShard && revision < recentRevision()) {
+                    metBusyShard = true;
+                } else if (checked.isCurrent()) {
+                    reads.shards.router().answered(revision);
+                    return new Opened(snapshots.handOver(terms.deadlineNanos()), revision);
+                }
+            } catch (StoreException | ServiceException e) {
+                retries.pauseOrThrow(e);
+            }
+        }
+    }
+
+    /** Returns the ranges of each shard, as far as the query shows them. The shards are in the order of the page. */
+    private List<List<KeyRange>> cut(Caller caller, KeyRange range) {
+        List<List<KeyRange>> shards =
+                reads.cut(query.isReadableOnly() ? ReadableRanges.of(caller.user(), range) : List.of(range));
+        return query.order() == Order.ASCENDING ? shards : shards.reversed();
+    }
+
+    /**
+     * The revision of an idle shard is old, and a watch of a busy one could not begin there any more. The root follows
+     * the clock also in a quiet cluster, so it counts only as far as a shard has come.
+     */
+    private long recentRevision() {
+        return Math.min(
+                reads.served.replica().store().revision(), reads.shards.router().answered());
+    }
+
+    private List<ShardSnapshot> openUnlocked(
+            Caller caller, ReadTerms terms, List<List<KeyRange>> shards, long floor, ShardSnapshots snapshots) {
+        return reads.tasks.inParallel(shards, own -> {
+            var question = ShardQuestion.snapshot(
+                    reads, caller.tenant(), own, query.folders() != null, ShardQuestion.UNLOCKED, floor);
+            return snapshots.add(reads.replicas.ask(caller, terms, question));
+        });
+    }
+
+    /** No write of the ranges comes between a lock and its end. By then each shard has the returned revision. */
+    private long openLocked(
+            Caller caller, ReadTerms terms, List<List<KeyRange>> shards, long floor, ShardSnapshots snapshots) {
+        List<KeyRange> ranges = (query.order() == Order.ASCENDING ? shards : shards.reversed())
+                .stream().flatMap(List::stream).toList();
+        try (LockSet locks = reads.replicas.lock(caller.tenant(), terms, List.of(), ranges)) {
+            long revision = locks.shards().stream()
+                    .mapToLong(ShardReply.Locked::revision)
+                    .reduce(floor, Math::max);
+            reads.replicas.openAndConfirm(caller, locks, shard -> ShardReads.clip(ranges, shard), revision, snapshots);
+            return revision;
+        }
+    }
+
+    /** Returns whether the snapshots have the entries of the page, and one that shows that another page follows. */
+    private boolean isFull(ShardSnapshots snapshots) {
+        long left = query.limit() + 1;
+        try (ListCursor cursor = new ListCursor(snapshots, query.keysOnly(), snapshots.ranges())) {
+            for (int step = 0; left > 0 && step < COUNTED_STEPS_MAX; step++) {
+                ListCursor.Found found = cursor.next();
+                if (found == ListCursor.Found.END) {
+                    return false;
+                }
+                boolean isShown = found == ListCursor.Found.KEY
+                        && !(cursor.entry().isHead() && query.shown() == RangeQuery.Shown.NOTHING);
+                left -= isShown || found == ListCursor.Found.FOLDER ? 1 : 0;
+            }
+        }
+        return left == 0;
+    }
+}

@@ -1,0 +1,43 @@
+package dev.varve.service.routing;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.commands.sharing.ThreadShare;
+import dev.varve.replication.node.ServedStore;
+import dev.varve.replication.node.StandaloneStore;
+import dev.varve.service.ReadPool;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoreOptions;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ShardReadsTest {
+
+    @Test
+    void workThatWaitsForOtherNodesLeavesThemAllReadThreads(@TempDir Path data) {
+        List<Runnable> reading = new ArrayList<>();
+        List<Runnable> waiting = new ArrayList<>();
+        ThreadShare oneThread = new ThreadShare(1);
+        ReadPool pool = new ReadPool(task -> oneThread.execute(reading::add, task), waiting::add, 100);
+        try (ServedStore served = new StandaloneStore(Store.open(data, StoreOptions.defaults()), "a", Runnable::run)) {
+            ShardReads reads = new ShardReads(served, pool, 1, new FairBudget(0, 0));
+            for (int user = 0; user < 20; user++) {
+                assertThat(reads.waiting.begin(Tenant.user("u" + user), () -> {}))
+                        .isTrue();
+            }
+            List<String> answered = new ArrayList<>();
+
+            assertThat(pool.begin(Tenant.user("u0"), () -> answered.add("another node")))
+                    .isTrue();
+            List.copyOf(reading).forEach(Runnable::run);
+
+            assertThat(answered).hasSize(1);
+            assertThat(waiting).hasSize(1 + ThreadShare.RESERVE_THREADS);
+        }
+    }
+}
