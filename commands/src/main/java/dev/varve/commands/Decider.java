@@ -197,6 +197,10 @@ final class Decider {
             outbox.answer(new Follower(pending, Objects.requireNonNull(run.answer), run.writer), basis);
             waiting.dequeue(pending);
         } else if (!isRefused(pending, logExpiries(prior.expiries)) && hasRoom(pending, effects)) {
+            if (prior.dropsRows && sequencer.bug != PlantedBug.SWEEP_FREES_KEY_EARLY) {
+                pending.dropsRows = true;
+                waiting.enqueue(pending);
+            }
             propose(pending, effects);
         }
     }

@@ -166,6 +166,9 @@ final class PendingCommand implements WriteCallback {
     /** Whether the write is in the overlay, or was until its epoch ended. */
     boolean inOverlay;
 
+    /** Whether its write deletes rows that no head owns. */
+    boolean dropsRows;
+
     /** The keys of the overlay that this write sets. */
     HeldKey[] written = NONE;
 
@@ -260,9 +263,9 @@ final class PendingCommand implements WriteCallback {
         valueShare.overdraws = part.servesAttempt();
     }
 
-    /** See {@link Role#keepsKeys}. */
+    /** See {@link Role#keepsKeys} and {@link WriteView#dropRows}. */
     boolean keepsKeys() {
-        return role != null && role.keepsKeys();
+        return role == null ? dropsRows : role.keepsKeys();
     }
 
     /** Returns whether the command names no foreign key, and has not tried to delete one. */

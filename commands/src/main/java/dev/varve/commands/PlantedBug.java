@@ -1,6 +1,6 @@
 package dev.varve.commands;
 
-/** Faults that a test can switch on in a {@link ShardLeader}, to show that its checks find them. */
+/** Faults that a test can switch on in a {@link ShardLeader} or a sequencer, to show that its checks find them. */
 enum PlantedBug {
     LOCK_IGNORES_EXPIRY,
     LATE_PIECE,
@@ -13,5 +13,9 @@ enum PlantedBug {
     TRIM_IGNORES_INTAKE,
     COMMAND_IGNORES_FREEZE,
     RAISE_IGNORES_FREEZE,
-    DELETION_IGNORES_DECISIONS
+    DELETION_IGNORES_DECISIONS,
+    FINISH_IGNORES_COUNT,
+    FINISH_IGNORES_PENDING_RANGE,
+    SWEEP_FREES_KEY_EARLY,
+    SWEEP_IGNORES_LEASE
 }

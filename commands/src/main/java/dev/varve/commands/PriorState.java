@@ -134,6 +134,9 @@ final class PriorState extends RunMemory {
     @Nullable
     Expiries expiries;
 
+    /** See {@link WriteView#dropRows}. */
+    boolean dropsRows;
+
     /** By how much the run lets prefixes grow; null if there are no quotas. */
     final @Nullable QuotaCharge charge;
 
@@ -563,7 +566,8 @@ final class PriorState extends RunMemory {
 
     // ---- Shards ----
 
-    private boolean isForeign(byte[] key) {
+    /** Returns whether a key belongs to another shard. */
+    boolean isForeign(byte[] key) {
         return foreign != null && !foreign.home.has(key);
     }
 

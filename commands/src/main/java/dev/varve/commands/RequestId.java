@@ -10,6 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -162,6 +163,11 @@ public record RequestId(Origin origin, byte[] name, byte[] mark, boolean isLocal
                             set.key(),
                             set.value(),
                             bytes(set.expiry().micros()));
+                case UploadStep.Finish finish
+                when aborts -> { // A repetition has another generation.
+                    add(digest, "Upload", finish.key(), bytes(finish.timeToLiveMicros()));
+                    add(digest, Objects.requireNonNull(finish.digest()));
+                }
                 case EncodedOperation encoded when aborts -> add(digest, "Encoded", encoded.encode());
                 default -> throw new IllegalArgumentException("the result of this operation cannot be remembered");
             }

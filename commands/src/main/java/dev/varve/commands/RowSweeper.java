@@ -5,6 +5,7 @@ import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.Patch;
 import dev.varve.commands.collections.RowChanges;
 import dev.varve.commands.collections.StoredRows;
+import dev.varve.commands.collections.UploadRows;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
@@ -30,7 +31,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Deletes the rows that no head owns, and folds patches, on the node that leads. A plain put or delete reads nothing,
- * so it can replace a head and leave the rows behind. A large write that fails leaves its pieces.
+ * so it can replace a head and leave the rows behind. A large write that fails leaves its pieces, and so does an
+ * upload whose node has stopped. The rows of an upload stay until its lease ends.
  *
  * <p>A pass seeks from one generation to the next, and then reads the head of its key. For each other generation than
  * the head's it submits a command that names the key. So a command that still writes these rows ends first.
@@ -58,6 +60,7 @@ public final class RowSweeper implements AutoCloseable {
 
     private static final Result DROPPED = new Result(null, 1, null);
     private static final Result FOLDING = new Result(null, 2, null);
+    private static final Result LEASED = new Result(null, 3, null);
     private static final Result DONE = new Result(null, 0, null);
 
     /** Deletes the rows of a generation that the head does not name, or folds a piece of its patch. */
@@ -83,6 +86,9 @@ public final class RowSweeper implements AutoCloseable {
             if ((head != null && head.generation() == number) || prior.isCopied(generation.key())) {
                 return DONE;
             } else if (head == null || head.patch() != number || number == 0) {
+                if (isLeased(prior)) {
+                    return LEASED;
+                }
                 view.dropRows(generation);
                 return DROPPED;
             }
@@ -92,8 +98,15 @@ public final class RowSweeper implements AutoCloseable {
             if (fold.isEmpty()) {
                 return DONE;
             }
-            view.fold(fold);
+            view.changeRows(fold);
             return FOLDING;
+        }
+
+        /** After a split, an upload goes on with the rows in the shard of its key. */
+        private boolean isLeased(PriorState prior) {
+            return !prior.isForeign(generation.key())
+                    && !prior.host.has(PlantedBug.SWEEP_IGNORES_LEASE)
+                    && new UploadRows(generation).isLeased(new StoredRows(state.keys(), prior), prior.nowMicros());
         }
     }
 
@@ -278,6 +291,8 @@ public final class RowSweeper implements AutoCloseable {
                 due.add(generation);
             } else if (DROPPED.equals(result)) {
                 swept.incrementAndGet();
+            } else if (LEASED.equals(result)) {
+                want(TimeUnit.MICROSECONDS.toNanos(UploadRows.LEASE_MICROS));
             }
             callback.accept(result);
         });

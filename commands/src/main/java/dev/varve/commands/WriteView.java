@@ -9,6 +9,7 @@ import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
 import dev.varve.commands.collections.RowChanges;
+import dev.varve.commands.collections.StoredRows;
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.ChunkedString;
@@ -102,7 +103,10 @@ final class WriteView extends LimitedView {
     private @Nullable KeyScan scan;
 
     private @Nullable DeadRows deadRows;
-    private @Nullable RowChanges fold;
+
+    /** Changes of rows that leave all heads as they are, or null. */
+    private @Nullable RowChanges headlessRows;
+
     private List<KeyRange> deletedRanges = List.of();
     private List<Message> messages = List.of();
     private final DeadlineFrames deadlines = new DeadlineFrames();
@@ -161,6 +165,15 @@ final class WriteView extends LimitedView {
             this.origin = null;
             long generation = state.random().nextLong(); // An earlier run may have left pieces under its number.
             this.rows = KeyRows.create(name.key, type, generation, state.thresholds(), prior, this);
+            this.isChanged = true;
+        }
+
+        /** Creates a collection whose rows are committed already. */
+        Opened(HeldKey name, Head head) {
+            this.name = name;
+            this.origin = null;
+            this.rows =
+                    KeyRows.open(name.key, head, new StoredRows(state.keys(), prior), state.thresholds(), prior, this);
             this.isChanged = true;
         }
 
@@ -752,7 +765,7 @@ final class WriteView extends LimitedView {
         }
     }
 
-    // ---- For the operations of expiry and of the sweeper ----
+    // ---- For the operations of expiry, of the sweeper and of uploads ----
 
     PriorState prior() {
         return prior;
@@ -775,15 +788,34 @@ final class WriteView extends LimitedView {
         return deadlines.expiredBytes() + writtenBytes() > state.batchBytesMax() / 2;
     }
 
-    /** Deletes the rows of a generation that no head has. */
+    /**
+     * Deletes the rows of a generation that no head has. The overlay cannot show that, and an upload must not count
+     * these rows meanwhile. So the command keeps its key until its write has ended.
+     */
     void dropRows(Generation generation) {
         deadRows().add(generation);
+        prior.dropsRows = !prior.isForeign(generation.key());
     }
 
-    /** Adds changes that move rows from a patch into its base. */
-    void fold(RowChanges rows) {
-        fold = rows;
+    /** Adds changes of rows that no reader notices: the fold of a patch, or a piece of an upload. */
+    void changeRows(RowChanges rows) {
+        headlessRows = rows;
         countWritten(rows.sizeBytes());
+    }
+
+    /** Returns whether an operation has set or deleted a key. */
+    boolean hasChanged(byte[] key) {
+        return changes.containsKey(new HeldKey(key));
+    }
+
+    /** Replaces a key by a head whose rows are committed already, and returns these rows. */
+    Rows adopt(byte[] key, Head head, long deadlineMicros) {
+        HeldKey name = new HeldKey(key);
+        replace(name, head.value(deadlineMicros));
+        Opened collection = new Opened(name, head);
+        opened().put(name, collection);
+        collection.afterChange();
+        return collection.rows;
     }
 
     DeadlineFrames deadlines() {
@@ -801,8 +833,8 @@ final class WriteView extends LimitedView {
         if (deadRows != null) {
             deadRows.addTo(batch);
         }
-        if (fold != null) {
-            fold.addTo(CollectionChanges.of(batch));
+        if (headlessRows != null) {
+            headlessRows.addTo(CollectionChanges.of(batch));
         }
         changes.forEach((name, change) -> add(batch, name, change));
         if (!messages.isEmpty()) {

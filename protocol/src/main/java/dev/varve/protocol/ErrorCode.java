@@ -116,6 +116,8 @@ public enum ErrorCode {
     NOT_READY(503, "not-ready", "The server is not ready"),
     /** The cluster or a shard has no leader at the moment, or this node does not belong to a cluster yet. */
     NO_LEADER(503, "no-leader", "No leader is available"),
+    /** A piece of a large value was lost before the last one was stored. */
+    UPLOAD_LOST(503, "upload-lost", "The upload was interrupted"),
     /** Only the leader answers this request, and another node leads. */
     NOT_LEADER(503, "not-leader", "This node is not the leader"),
     /** The store cannot free memory or disk space for writes. */

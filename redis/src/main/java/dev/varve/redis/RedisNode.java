@@ -1,5 +1,6 @@
 package dev.varve.redis;
 
+import dev.varve.commands.UploadStep;
 import dev.varve.commands.operations.EncodedOperation;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -53,6 +54,7 @@ public final class RedisNode implements EncodedOperation.Decoder {
             return switch (tag) {
                 case CALL -> RedisCall.decode(in, this);
                 case PUT_ITEMS -> MergeItems.decode(in);
+                case UploadStep.TAG -> UploadStep.decode(in);
                 default -> throw new IllegalArgumentException("unknown kind of encoded operation: " + tag);
             };
         } catch (BufferUnderflowException | CommandException e) {

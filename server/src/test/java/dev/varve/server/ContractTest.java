@@ -473,27 +473,28 @@ class ContractTest extends SharedServer {
     @Test
     void aValueBeyondTheLimitIs413BeforeItIsSent() throws IOException {
         Answer answer = client.exchange(
-                head("PUT /put?key=big", "Content-Length: " + 9 * MIB + "\r\n", "Expect: 100-continue\r\n"));
+                head("PUT /put?key=big", "Content-Length: " + 513 * MIB + "\r\n", "Expect: 100-continue\r\n"));
         assertProblem(answer, 413, "value-too-large");
-        assertThat(answer.text()).contains("" + 9 * MIB, "" + 8 * MIB, "--max-value-bytes");
+        assertThat(answer.text()).contains("" + 513 * MIB, "" + 512 * MIB, "--max-string-bytes");
         assertThat(client.isClosed()).isTrue();
     }
 
     @Test
     void aClientThatSendsItAllTheSameReadsThe413() throws IOException {
-        client.send(head("PUT /put?key=big", "Content-Length: " + 9 * MIB + "\r\n"))
+        client.send(head("PUT /put?key=big", "Content-Length: " + 513 * MIB + "\r\n"))
                 .send(new byte[9 * MIB]);
         assertProblem(client.answer(), 413, "value-too-large");
         assertThat(client.isClosed()).isTrue();
     }
 
     @Test
-    void aChunkedValueBeyondTheLimitIs413() throws IOException {
+    void aChunkedValueBeyondOneBatchIsStored() throws IOException {
         client.send(head("PUT /put?key=big", "Transfer-Encoding: chunked\r\n"))
                 .send("900000\r\n")
                 .send(new byte[9 * MIB]);
-        assertProblem(client.answer(), 413, "value-too-large");
         assertThat(get0("/read?key=big")).isEqualTo(404);
+        assertThat(client.exchange("\r\n0\r\n\r\n").status()).isEqualTo(200);
+        assertThat(client.exchange(head("DELETE /delete?key=big")).status()).isEqualTo(200);
     }
 
     private int get0(String target) throws IOException {

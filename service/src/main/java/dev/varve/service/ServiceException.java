@@ -2,6 +2,7 @@ package dev.varve.service;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.varve.commands.UploadLost;
 import dev.varve.commands.operations.WrongType;
 import dev.varve.commands.quotas.QuotaExceeded;
 import dev.varve.commands.shards.Descriptor;
@@ -96,6 +97,8 @@ public final class ServiceException extends RuntimeException {
         CORRUPTION,
         /** The read failed for another reason. */
         READ_FAILED,
+        /** A piece of an upload is missing. Nothing was changed. */
+        UPLOAD_LOST,
         /** The server has a defect. Its log has the details. */
         DEFECT
     }
@@ -188,6 +191,10 @@ public final class ServiceException extends RuntimeException {
         String overQuota = QuotaExceeded.reason(failure);
         if (overQuota != null) {
             return new ServiceException(Kind.QUOTA_EXCEEDED, overQuota, failure);
+        }
+        String lost = UploadLost.reason(failure);
+        if (lost != null) {
+            return new ServiceException(Kind.UPLOAD_LOST, lost, failure);
         }
         Kind kind = switch (failure.kind()) {
             case INVALID_ARGUMENT -> Kind.INVALID_ARGUMENT;

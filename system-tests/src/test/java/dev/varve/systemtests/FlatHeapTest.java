@@ -7,6 +7,8 @@ import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.VarveClient;
 import java.io.IOException;
+import java.net.Socket;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -82,6 +84,34 @@ class FlatHeapTest {
         }
     }
 
+    /** Compares the live heap before an upload of the longest string with that near its end. */
+    @Test
+    void anUploadTakesLittleHeapAndLetsOtherWritesPass(@TempDir Path directory) throws Exception {
+        new SplittableRandom(1).nextBytes(noise);
+        try (ServerProcess server = new ServerProcess(
+                                directory, List.of("-Xmx" + HEAP_MEBIBYTES + "m"), "--memory=512MiB")
+                        .start();
+                VarveClient client = server.client()) {
+            client.put(key(0), new byte[9 << 20]);
+            double before = report(server, client, "started");
+            URI address = URI.create(server.url());
+            try (Socket socket = new Socket(address.getHost(), address.getPort())) {
+                String head = "PUT /v1/key?key=file HTTP/1.0\r\nContent-Length: " + (512 << 20) + "\r\n\r\n";
+                socket.getOutputStream().write(head.getBytes(UTF_8));
+                for (int mebibyte = 1; mebibyte <= 512; mebibyte++) {
+                    socket.getOutputStream().write(noise);
+                    client.put(key(0), key(mebibyte));
+                    if (mebibyte % 250 == 0) {
+                        assertThat(report(server, client, "uploaded " + mebibyte + " MiB"))
+                                .isLessThan(before + 8);
+                    }
+                }
+                assertThat(new String(socket.getInputStream().readAllBytes(), UTF_8))
+                        .contains(" 204 ");
+            }
+        }
+    }
+
     private void assertStored(VarveClient client, int number) {
         assertThat(Arrays.equals(client.get(key(number)), value(number)))
                 .as("value %d", number)
@@ -133,7 +163,8 @@ class FlatHeapTest {
         return Arrays.copyOfRange(noise, offset, offset + length);
     }
 
-    private static void report(ServerProcess server, VarveClient client, String when)
+    /** Returns the live heap in MiB. */
+    private static double report(ServerProcess server, VarveClient client, String when)
             throws IOException, InterruptedException {
         Process collection = new ProcessBuilder(
                         Program.javaHome().resolve("bin/jcmd").toString(), "" + server.pid(), "GC.run")
@@ -150,6 +181,7 @@ class FlatHeapTest {
                 residentMebibytes(server));
         System.out.println(summary);
         assertThat(heap).as(summary).isLessThan(HEAP_MEBIBYTES * 0.75);
+        return heap;
     }
 
     private static long residentMebibytes(ServerProcess server) throws IOException {

@@ -94,7 +94,7 @@ class ServeProcessTest {
     @Tag("proof")
     void itServesKeepsAndStopsInOrder() throws Exception {
         String data = directory.resolve("data").toString();
-        Process first = start("--data", data, "--http", "127.0.0.1:0");
+        Process first = start("--data", data, "--http", "127.0.0.1:0", "--max-string-bytes", "9000000");
         try (VarveClient client = VarveClient.connect(url(first))) {
             client.put(BINARY, BINARY);
             client.put("empty".getBytes(UTF_8), new byte[0]);
@@ -112,7 +112,7 @@ class ServeProcessTest {
             Assertions.assertThatThrownBy(() -> client.put("huge".getBytes(UTF_8), new byte[9 << 20]))
                     .isInstanceOfSatisfying(
                             RefusedException.class, e -> assertThat(e.status()).isEqualTo(413))
-                    .hasMessageContaining("--max-value-bytes");
+                    .hasMessageContaining("--max-string-bytes");
             List<Entry> entries = new ArrayList<>();
             try (RangeReader range = client.range(RangeQuery.prefix(new byte[0]))) {
                 for (Entry entry = range.nextEntry(); entry != null; entry = range.nextEntry()) {

@@ -127,6 +127,15 @@ public final class QuotaMeter {
         return verdict;
     }
 
+    /** Refuses a part of a write that will add at least this much, if the whole would be refused. Charges nothing. */
+    public synchronized void requireRoom(long bytes) {
+        Verdict verdict = bytes <= 0 || isClosed ? Verdict.PASSES : judge(bytes, false, 0);
+        if (verdict == Verdict.FULL || verdict == Verdict.TOO_LARGE) {
+            refusedWrites++;
+            throw verdict == Verdict.FULL ? QuotaExceeded.full(quota) : QuotaExceeded.tooLarge(quota, bytes);
+        }
+    }
+
     private Verdict judge(long bytes, boolean takes, long submittedNanos) {
         Quota now = quota;
         long reserve = takes ? TAKERS_BYTES : 0;

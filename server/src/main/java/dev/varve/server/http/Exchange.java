@@ -7,6 +7,7 @@ import dev.varve.protocol.Problem;
 import dev.varve.server.net.PendingAnswer;
 import dev.varve.service.ServiceException;
 import dev.varve.service.WriteOutcome;
+import dev.varve.service.uploads.Upload;
 import dev.varve.storage.Durability;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
@@ -27,6 +28,7 @@ final class Exchange extends PendingAnswer implements WriteOutcome {
     private @Nullable Write write;
     private int bodyBytes;
     private long submittedNanos;
+    private @Nullable Upload upload;
 
     /**
      * Creates the answer to a request.
@@ -48,6 +50,21 @@ final class Exchange extends PendingAnswer implements WriteOutcome {
         write = submitted;
         bodyBytes = bytes;
         submittedNanos = nowNanos;
+    }
+
+    /** Closes an upload when the write has ended. */
+    void finishes(Upload stored) {
+        upload = stored;
+    }
+
+    @Override
+    protected void completed() {
+        if (upload != null) {
+            if (revision > 0) {
+                upload.finished();
+            }
+            upload.close(() -> {});
+        }
     }
 
     /** The keys that the write names; none if it was not submitted. */

@@ -190,12 +190,18 @@ final class HttpConnection extends Connection {
             reader.whenFirst(() -> submit(request, write, terms, form));
             return;
         }
-        lastWriter = request.caller().tenant();
         lastWriteMaySpan = maySpan;
         Exchange exchange = new Exchange(this, request, reader.takeLease(), terms.durability(), form);
         exchange.submitted(write, bodyBytes, now);
+        submit(exchange, write, terms);
+    }
+
+    /** Submits a write whose turn has come, and continues with the next request. */
+    void submit(Exchange exchange, Write write, WriteTerms terms) {
+        Caller caller = exchange.request().caller();
+        lastWriter = caller.tenant();
         enqueue(exchange);
-        server().keys().write(request.caller(), write.observedBy(waits()), terms, exchange);
+        server().keys().write(caller, write.observedBy(waits()), terms, exchange);
     }
 
     /** Answers with an error. */

@@ -24,7 +24,6 @@ import dev.varve.service.ReadTerms;
 import dev.varve.service.WriteTerms;
 import java.time.Duration;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /** The routes below {@code /v1} for one key. Its revision is the {@code ETag}, on which a request can depend. */
 final class KeyEndpoints {
@@ -82,10 +81,7 @@ final class KeyEndpoints {
         Duration timeToLive = ttl == null ? null : ParameterText.timeToLive(TTL, ttl);
         WriteTerms terms = parameters.writes();
         Conditions.OfWrite condition = parameters.head().conditions().ofWrite(true);
-        return (connection, request, value) -> {
-            Write put = timeToLive == null ? new Write().put(key, value) : new Write().put(key, value, timeToLive);
-            connection.submit(request, on(connection, condition, put, key), terms, STORED);
-        };
+        return new PutHandler(key, timeToLive, condition, terms, STORED);
     }
 
     private static Endpoint.Handler delete(Parameters parameters) {
@@ -97,7 +93,11 @@ final class KeyEndpoints {
             if (condition == null) {
                 connection.submit(request, delete.ifExists(key), terms, DELETED);
             } else {
-                connection.submit(request, on(connection, condition, delete, key), terms, DELETED_IF);
+                connection.submit(
+                        request,
+                        condition.addTo(delete, key, connection.server().keys()),
+                        terms,
+                        DELETED_IF);
             }
         };
     }
@@ -109,12 +109,5 @@ final class KeyEndpoints {
         long by = text == null ? 1 : ParameterText.number(BY, text);
         return (connection, request, body) ->
                 connection.submit(request, new Write().increment(key, by), terms, COUNTED);
-    }
-
-    private static Write on(
-            HttpConnection connection, Conditions.@Nullable OfWrite condition, Write write, byte[] key) {
-        return condition == null
-                ? write
-                : condition.addTo(write, key, connection.server().keys());
     }
 }

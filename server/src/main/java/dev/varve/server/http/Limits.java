@@ -21,6 +21,12 @@ final class Limits {
                 ErrorCode.VALUE_TOO_LARGE, "The value has ", actualBytes, limits.valueBytesMax(), "--max-value-bytes");
     }
 
+    /** An explicit limit of values is also that of strings, unless these have their own. */
+    static ProblemException stringTooLarge(long actualBytes, SizeLimits limits) {
+        String option = limits.stringBytesMax() == limits.valueBytesMax() ? "--max-value-bytes" : "--max-string-bytes";
+        return tooLarge(ErrorCode.VALUE_TOO_LARGE, "The value has ", actualBytes, limits.stringBytesMax(), option);
+    }
+
     static ProblemException batchTooLarge(long actualBytes, SizeLimits limits) {
         return tooLarge(
                 ErrorCode.BATCH_TOO_LARGE,

@@ -56,11 +56,8 @@ final class OriginalContract {
     private static Endpoint.Handler put(Parameters parameters) {
         byte[] key = parameters.key();
         WriteTerms terms = parameters.writes();
-        boolean onlyIfAbsent = onlyIfAbsent(parameters.head(), true);
-        return (connection, request, value) -> {
-            Write put = new Write().put(key, value);
-            connection.submit(request, onlyIfAbsent ? put.ifAbsent(key) : put, terms, PUT);
-        };
+        Conditions.OfWrite condition = onlyIfAbsent(parameters.head(), true) ? (put, _, _) -> put.ifAbsent(key) : null;
+        return new PutHandler(key, null, condition, terms, PUT);
     }
 
     private static Endpoint.Handler read(Parameters parameters) {

@@ -184,6 +184,8 @@ final class Problems {
             case STOPPING -> new Problem(ErrorCode.SHUTTING_DOWN, sentence(failure), TRY_AGAIN);
             case NOT_READY -> notReady(sentence(failure));
             case NO_LEADER -> new Problem(ErrorCode.NO_LEADER, sentence(failure), TRY_AGAIN);
+            case UPLOAD_LOST ->
+                new Problem(ErrorCode.UPLOAD_LOST, sentence(failure), "Send the value again; nothing was changed.");
             case UNSUPPORTED_VERSION ->
                 new Problem(
                         ErrorCode.NOT_READY,

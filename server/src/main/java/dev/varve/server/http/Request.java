@@ -162,6 +162,12 @@ record Request(
                 null);
     }
 
+    /** Returns a copy whose deadline is at another time. */
+    Request until(long nanos) {
+        return new Request(
+                endpoint, handler, allow, startNanos, nanos, keepAlive, http10, headOnly, accept, head, sender, key);
+    }
+
     /** Who sends the request, which was dispatched to a handler that needs a store. */
     Caller caller() {
         return Objects.requireNonNull(sender, "a request without a sender is not dispatched");

@@ -2,6 +2,7 @@ package dev.varve.server.http;
 
 import dev.varve.protocol.ProblemException;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import java.util.Arrays;
 import java.util.function.LongFunction;
 
@@ -72,6 +73,16 @@ final class RequestBody {
     /** The number of bytes received. */
     long receivedBytes() {
         return receivedBytes;
+    }
+
+    /** Returns whether the body is kept, and its length is not known in advance. */
+    boolean grows() {
+        return kept && contentLength < 0;
+    }
+
+    /** Returns the bytes that have arrived, without a copy. */
+    ByteBuf received() {
+        return Unpooled.wrappedBuffer(bytes, 0, (int) receivedBytes);
     }
 
     /** The whole body. The caller owns the array. */

@@ -6,6 +6,7 @@ import dev.varve.protocol.ProblemException;
 import dev.varve.server.net.Intake;
 import dev.varve.server.net.Refusals;
 import dev.varve.service.ServiceException;
+import dev.varve.service.uploads.Upload;
 import io.netty.buffer.Unpooled;
 import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpHeaderNames;
@@ -33,6 +34,7 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     // The request that is being read.
     private @Nullable Request request;
     private @Nullable RequestBody body;
+    private @Nullable PutUpload upload;
     private @Nullable Problem problemBehindBody;
 
     /** The last {@code Host} that has passed the check. A client mostly repeats it. */
@@ -56,7 +58,7 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
 
     @Override
     protected long bodyBytes() {
-        return body == null ? 0 : body.receivedBytes();
+        return upload != null ? upload.receivedBytes() : body == null ? 0 : body.receivedBytes();
     }
 
     @Override
@@ -128,7 +130,7 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     void take(HttpObject piece) {
         if (piece instanceof HttpRequest head) {
             begin(head);
-        } else if (piece instanceof HttpContent content && state() == State.BODY) {
+        } else if (piece instanceof HttpContent content && (state() == State.BODY || upload != null)) {
             takeBody(content);
         } // Otherwise the piece belongs to a refused request.
     }
@@ -182,6 +184,17 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     // ---- Bodies ----
 
     private void beginBody(RequestHead head, Request understood) {
+        try {
+            PutUpload put = PutUpload.of(connection, understood, head.contentLength(), true);
+            if (put != null) {
+                upload = put;
+                whenFirst(() -> withMemory(Upload.MEMORY_BYTES, () -> invite(head, put::start)));
+                return;
+            }
+        } catch (ProblemException e) {
+            refuseBeforeBody(head, understood, e.problem());
+            return;
+        }
         BodyRule rule = understood.body();
         if (head.contentLength() > rule.bytesMax(server.limits())) {
             refuseBeforeBody(
@@ -202,23 +215,38 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
                 rule.bytesMax(server.limits()),
                 actual -> rule.tooLarge(actual, server.limits()),
                 bytes -> reserveGrown(rule.memoryBytes(bytes)));
-        if (head.expectsContinue() && !hasInput()) {
-            whenFirst(() -> {
-                connection.write(Unpooled.wrappedBuffer(AnswerWriter.CONTINUE));
-                connection.flush();
-                awaitBody();
-            });
+        if (head.expectsContinue()) {
+            invite(head, this::awaitBody);
         } else {
             awaitBody();
         }
     }
 
+    /** Sends {@code 100 Continue} if the client waits for that, and then runs a task. */
+    private void invite(RequestHead head, Runnable then) {
+        if (head.expectsContinue() && !hasInput()) {
+            whenFirst(() -> {
+                connection.write(Unpooled.wrappedBuffer(AnswerWriter.CONTINUE));
+                connection.flush();
+                then.run();
+            });
+        } else {
+            then.run();
+        }
+    }
+
     private void takeBody(HttpContent piece) {
+        boolean wasUpload = upload != null;
         try {
             if (piece.decoderResult().isFailure()) {
                 throw RequestHead.bodyNotDecoded();
             }
-            if (body != null) {
+            if (body != null && body.grows()) {
+                uploadIfLong(body, piece.content().readableBytes());
+            }
+            if (upload != null) {
+                upload.add(piece.content().retain(), piece instanceof LastHttpContent);
+            } else if (body != null) {
                 body.take(piece.content());
             }
             if (piece instanceof LastHttpContent last) {
@@ -228,8 +256,24 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
             refuse(e.problem());
             return;
         }
-        if (piece instanceof LastHttpContent) {
+        if (upload != null && wasUpload) {
+            upload.proceed();
+        } else if (upload != null) {
+            whenFirst(upload::start);
+        } else if (piece instanceof LastHttpContent) {
             endBody();
+        }
+    }
+
+    /** Turns a body without a length into an upload, if its next piece makes it too long for one write. */
+    private void uploadIfLong(RequestBody begun, int nextBytes) {
+        PutUpload put =
+                PutUpload.of(connection, Objects.requireNonNull(request), begun.receivedBytes() + nextBytes, false);
+        if (put != null) {
+            upload = put;
+            body = null;
+            put.add(begun.received(), false);
+            reserveGrown(leaseBytes() + Upload.MEMORY_BYTES);
         }
     }
 
@@ -246,13 +290,19 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
         Problem problem = problemBehindBody;
         body = null;
         problemBehindBody = null;
-        readingEnded(understood.startNanos());
-        work();
+        bodyEnded(understood);
         if (problem == null) {
             connection.dispatch(understood, bytes);
         } else {
             connection.answer(understood, problem);
         }
+    }
+
+    /** Records that a request has been read completely. */
+    void bodyEnded(Request understood) {
+        upload = null;
+        readingEnded(understood.startNanos());
+        work();
     }
 
     /** Reserves memory for a growing chunked body. */
@@ -296,6 +346,11 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     @Override
     protected void abandon() {
         problemBehindBody = null;
+        if (upload != null) { // Some clients read no answer until they have sent the whole body.
+            drainBody(server.limits().stringBytesMax());
+            upload.release();
+            upload = null;
+        }
         super.abandon();
     }
 

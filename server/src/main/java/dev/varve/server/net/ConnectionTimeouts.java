@@ -3,6 +3,7 @@ package dev.varve.server.net;
 import dev.varve.protocol.Problem;
 import dev.varve.server.Timeouts;
 import io.netty.channel.ChannelOutboundBuffer;
+import java.util.concurrent.TimeUnit;
 
 /**
  * The timeouts of one connection: deadlines of requests, and limits for clients that send or receive too slowly. All
@@ -23,6 +24,9 @@ final class ConnectionTimeouts {
     private long bodyBeganNanos;
     private long lingerNanos;
     private long lingerBeganNanos;
+
+    /** The bytes of a refused body that may still prolong the lingering. */
+    private long drainBytes;
 
     /** No request is late before this time, since an earlier one has advanced. */
     private long patientUntilNanos;
@@ -63,6 +67,11 @@ final class ConnectionTimeouts {
     void received(long now, int bytes) {
         if (bytes > 0) {
             lastReceivedNanos = now;
+            if (drainBytes > 0) {
+                drainBytes -= bytes;
+                long earnedNanos = TimeUnit.SECONDS.toNanos(bytes) / Timeouts.BODY_BYTES_PER_SECOND_MIN;
+                lingerBeganNanos += Math.min(earnedNanos, now - lingerBeganNanos);
+            }
             if (!headArriving) {
                 headArriving = true;
                 headBeganNanos = now;
@@ -82,6 +91,17 @@ final class ConnectionTimeouts {
     /** Starts the time for a request body. */
     void awaitsBody(long now) {
         bodyBeganNanos = now;
+    }
+
+    /** See {@link Intake#resumeBody}. */
+    void resumesBody(long pausedNanos, long now) {
+        bodyBeganNanos += now - pausedNanos;
+        lastReceivedNanos = now;
+    }
+
+    /** See {@link Intake#drainBody}. */
+    void drains(long bytes) {
+        drainBytes = bytes;
     }
 
     /** Starts the time for the next request head, which may have partly arrived. */
@@ -132,6 +152,8 @@ final class ConnectionTimeouts {
                 Problem late = isPastDeadline(intake, now) ? connection.abandonWork() : null;
                 if (late != null) {
                     intake.refuse(late);
+                } else if (intake.upload != null && intake.upload.isLate(now)) {
+                    intake.refuse(Refusals.deadlineExceeded());
                 }
             }
             case LINGER -> {
@@ -192,7 +214,7 @@ final class ConnectionTimeouts {
 
     private boolean isPastDeadline(Intake intake, long now) {
         TimedRequest request = intake.request();
-        return request != null && now - deadlineNanos(request) > 0;
+        return request != null && intake.upload == null && now - deadlineNanos(request) > 0;
     }
 
     /** Returns whether the client has accepted none of its pending bytes for too long. */

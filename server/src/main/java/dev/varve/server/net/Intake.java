@@ -43,6 +43,10 @@ public abstract class Intake {
     private long earlyNanos;
     private @Nullable Runnable onTurn;
 
+    /** Null unless the body of the current request is stored while it arrives. */
+    @Nullable
+    BodyUpload upload;
+
     protected Intake(Connection connection) {
         this.connection = connection;
         this.memory = connection.loop().network().memory();
@@ -106,6 +110,17 @@ public abstract class Intake {
         connection.timeouts().awaitsBody(connection.loop().now());
     }
 
+    /** Continues with a body that has waited for the store. That time does not count against the client. */
+    final void resumeBody(long pausedNanos) {
+        state = State.BODY;
+        connection.timeouts().resumesBody(pausedNanos, connection.loop().now());
+    }
+
+    /** Keeps the connection open after its last answer, while up to this many bytes of a refused body arrive. */
+    protected final void drainBody(long bytes) {
+        connection.timeouts().drains(bytes);
+    }
+
     /** Records that the request has been read completely. */
     public final void work() {
         state = State.WORK;
@@ -162,6 +177,9 @@ public abstract class Intake {
             recordReading(current.startNanos(), connection.loop().now());
         }
         onTurn = null;
+        if (upload != null) {
+            upload.abandon();
+        }
         releaseLease();
         FairBudget.Waiter waiting = waiter;
         waiter = null;

@@ -3,8 +3,10 @@ package dev.varve.server.resp;
 import dev.varve.commands.operations.Numbers;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
+import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +24,8 @@ final class CommandDecoder {
         INPUT,
         /** A call of {@link #grant} or {@link #drop}. */
         MEMORY,
+        /** Perhaps a call of {@link #leaveValue}: the long value of a {@code SET} comes next. */
+        LONG_VALUE,
         /** Nothing: a command is complete. */
         COMMAND
     }
@@ -44,6 +48,11 @@ final class CommandDecoder {
     private static final int NAME_BYTES_MAX = 32;
     private static final int ARGUMENTS_KEPT_MAX = 64;
     private static final byte[] NO_NAME = {};
+
+    /** A longer value of a {@code SET} is reported before it is read. */
+    private final int plainBytesMax;
+
+    private final int stringBytesMax;
 
     private byte[][] arguments = new byte[8][];
 
@@ -77,6 +86,11 @@ final class CommandDecoder {
     /** The name of the previous command. Most clients repeat it, and it then needs no new array. */
     private byte[] lastName = NO_NAME;
 
+    CommandDecoder(int plainBytesMax, int stringBytesMax) {
+        this.plainBytesMax = plainBytesMax;
+        this.stringBytesMax = stringBytesMax;
+    }
+
     /**
      * Continues with the given bytes, and takes what it needs of them.
      *
@@ -104,6 +118,8 @@ final class CommandDecoder {
             } else if (left > 0) {
                 if (!readLength(in, stranger)) {
                     return State.INPUT;
+                } else if (announced > plainBytesMax && isAtValueOfSet()) {
+                    return State.LONG_VALUE;
                 }
             } else if (begun) {
                 begun = false;
@@ -166,8 +182,10 @@ final class CommandDecoder {
                 return false;
             }
             Long number = Numbers.parse(Arrays.copyOfRange(line, 1, line.length));
-            if (number == null || number < 0 || number > ARGUMENT_BYTES_MAX) {
+            if (number == null || number < 0 || (number > ARGUMENT_BYTES_MAX && !isAtValueOfSet())) {
                 throw new ProtocolException("invalid bulk length");
+            } else if (number > Math.max(ARGUMENT_BYTES_MAX, stringBytesMax)) {
+                throw new ProtocolException("invalid bulk length: " + SetUpload.tooLong(number, stringBytesMax));
             }
             length = number.intValue();
         }
@@ -282,6 +300,44 @@ final class CommandDecoder {
         bytes = 0;
         granted = SMALL_BYTES_MAX;
         dropped = false;
+    }
+
+    // ---- Long values ----
+
+    private boolean isAtValueOfSet() {
+        if (dropped || count == 0 || arguments[0].length > NAME_BYTES_MAX) {
+            return false;
+        }
+        return switch (new String(arguments[0], StandardCharsets.ISO_8859_1).toLowerCase(Locale.ROOT)) {
+            case "set", "setnx" -> count == 2;
+            case "setex", "psetex" -> count == 3;
+            default -> false;
+        };
+    }
+
+    /** The length of the value that comes next. */
+    int valueBytes() {
+        return announced;
+    }
+
+    /** Returns the arguments before that value. */
+    byte[][] beforeValue() {
+        return Arrays.copyOf(arguments, count);
+    }
+
+    /** Leaves the bytes of that value to the caller. The command gets a placeholder, which {@code MONITOR} shows. */
+    void leaveValue() {
+        add(("(" + announced + " bytes)").getBytes(StandardCharsets.US_ASCII));
+        bytes -= announced;
+        announced = -1;
+        left--;
+        skipped = LINE_END_BYTES;
+    }
+
+    /** Discards the current command, and the bytes of its value that the caller has not read. */
+    void skip(int valueBytes) {
+        skipped += valueBytes;
+        drop();
     }
 
     // ---- Memory ----

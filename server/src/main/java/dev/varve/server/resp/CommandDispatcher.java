@@ -28,8 +28,12 @@ final class CommandDispatcher {
         this.connection = connection;
     }
 
-    /** Handles a command that has been read completely. */
-    void dispatch(CommandDecoder decoder) {
+    /**
+     * Handles a command that has been read completely.
+     *
+     * @param upload its value, if the decoder has only a placeholder; or null
+     */
+    void dispatch(CommandDecoder decoder, @Nullable SetUpload upload) {
         Session session = connection.session();
         CommandQueue queue = connection.queue();
         byte[][] all = decoder.take();
@@ -39,7 +43,7 @@ final class CommandDispatcher {
                 command == null ? OperationKind.OTHER : command.kind(),
                 command == null ? "" : command.name(),
                 command == null ? null : command.onlyKey(arguments),
-                arguments.sizeBytes(),
+                arguments.sizeBytes() + (upload == null ? 0 : upload.length()),
                 session.replies() != Session.Replies.ALL && !ConnectionCommands.wantsReplies(arguments));
         connection.reader().handles(request);
         session.begins(request);
@@ -65,7 +69,9 @@ final class CommandDispatcher {
             }
             accepted = true;
             connection.server().monitors().show(connection, arguments);
-            if (queue.isOpen() && !command.endsQueue()) {
+            if (upload != null) {
+                upload.run(request, command, arguments);
+            } else if (queue.isOpen() && !command.endsQueue()) {
                 if (!ServerInfo.countsAndQueues(connection, request, command, arguments)) {
                     queue.add(command, arguments);
                     connection.answer(request, out -> out.simple("QUEUED"));

@@ -1,8 +1,11 @@
 package dev.varve.server.resp;
 
 import dev.varve.protocol.Problem;
+import dev.varve.redis.Arguments;
 import dev.varve.server.net.Intake;
 import dev.varve.server.net.TimedRequest;
+import dev.varve.service.SizeLimits;
+import dev.varve.service.uploads.UploadSizes;
 import io.netty.buffer.ByteBuf;
 import io.netty.handler.codec.ByteToMessageDecoder;
 import java.util.concurrent.TimeUnit;
@@ -20,7 +23,7 @@ final class CommandReader extends Intake {
     private final RespConnection connection;
     private final Backlog backlog;
     private final CommandDispatcher dispatcher;
-    private final CommandDecoder decoder = new CommandDecoder();
+    private final CommandDecoder decoder;
 
     /** Bytes that are not decoded yet, or null. */
     private @Nullable ByteBuf input;
@@ -41,11 +44,19 @@ final class CommandReader extends Intake {
     /** Null unless a pipeline was too long. */
     private @Nullable PipelineRefusal overflow;
 
+    /** The long value of the command that is being read, or null. */
+    private @Nullable SetUpload upload;
+
+    /** The same for the last command, until it is answered. */
+    private @Nullable SetUpload finishing;
+
     CommandReader(RespConnection connection, Backlog backlog) {
         super(connection);
         this.connection = connection;
         this.backlog = backlog;
         this.dispatcher = new CommandDispatcher(connection);
+        SizeLimits limits = connection.server().limits();
+        this.decoder = new CommandDecoder(UploadSizes.alwaysPlainBytes(limits), limits.stringBytesMax());
     }
 
     /** Takes bytes from the socket, which belong to this reader from now on. */
@@ -118,7 +129,7 @@ final class CommandReader extends Intake {
 
     @Override
     protected long bodyBytes() {
-        return decoder.arrivedBytes();
+        return decoder.arrivedBytes() + (upload == null ? 0 : upload.receivedBytes());
     }
 
     @Override
@@ -130,6 +141,7 @@ final class CommandReader extends Intake {
 
     @Override
     protected void decode() {
+        closeIfAnswered();
         if (decoding) {
             return; // A command that is answered at once asks for the next one.
         }
@@ -215,6 +227,10 @@ final class CommandReader extends Intake {
 
     /** Returns false if the next command has not arrived yet. */
     private boolean decodeNext(ByteBuf bytes) {
+        if (upload != null && upload.receivedBytes() < upload.length()) {
+            upload.take(bytes);
+            return true;
+        }
         CommandDecoder.State found;
         try {
             found = decoder.decode(bytes, connection.login().isStranger());
@@ -233,6 +249,9 @@ final class CommandReader extends Intake {
             }
         } else if (found == CommandDecoder.State.MEMORY) {
             allocate();
+        } else if (found == CommandDecoder.State.LONG_VALUE && leaseBytes() == 0) {
+            request = connection.newRequest();
+            whenFirst(this::beginUpload);
         } else if (found == CommandDecoder.State.COMMAND) {
             if (leaseBytes() == 0 && !decoder.isDropped()) {
                 withMemory(decoder.memoryBytes(), this::dispatch); // Many small commands can wait for their answers.
@@ -249,7 +268,31 @@ final class CommandReader extends Intake {
 
     private void dispatch() {
         work();
-        dispatcher.dispatch(decoder);
+        SetUpload value = upload;
+        upload = null;
+        dispatcher.dispatch(decoder, value);
+        if (value != null) {
+            finishing = value;
+            connection.awaitAnswers();
+            closeIfAnswered();
+        }
+    }
+
+    private void beginUpload() {
+        SetUpload value = new SetUpload(connection, decoder.valueBytes());
+        if (value.start(new Arguments(decoder.beforeValue(), connection.database()))) {
+            upload = value;
+            decoder.leaveValue();
+        } else {
+            awaitBody();
+        }
+    }
+
+    private void closeIfAnswered() {
+        if (finishing != null && connection.allAnswered()) {
+            finishing.close();
+            finishing = null;
+        }
     }
 
     /** Reserves memory for a command that is not small, before its arguments are read. */
@@ -338,6 +381,12 @@ final class CommandReader extends Intake {
     @Override
     protected void abandon() {
         super.abandon();
+        closeIfAnswered();
+        if (upload != null) {
+            decoder.skip(upload.length() - upload.receivedBytes());
+            upload.close();
+            upload = null;
+        }
         if (state() == State.CLOSED) {
             releaseInput();
         }

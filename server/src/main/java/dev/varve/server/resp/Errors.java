@@ -38,6 +38,7 @@ final class Errors {
             case STOPPING -> ErrorCode.SHUTTING_DOWN;
             case NOT_READY, UNSUPPORTED_VERSION -> ErrorCode.NOT_READY;
             case NO_LEADER -> ErrorCode.NO_LEADER;
+            case UPLOAD_LOST -> ErrorCode.UPLOAD_LOST;
             case LOG_FAILED -> ErrorCode.LOG_FAILED;
             case BLOCKED, WRITE_FAILED -> ErrorCode.STORE_BLOCKED;
             case TOO_LARGE -> ErrorCode.TOO_LARGE;

@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class CommandDecoderTest {
 
-    private final CommandDecoder decoder = new CommandDecoder();
+    private final CommandDecoder decoder = new CommandDecoder(8 << 20, 512 << 20);
 
     /** Decodes as a client with rights, whose commands get all the memory that they need. */
     private List<String> decode(ByteBuf in) throws ProtocolException {
@@ -123,7 +123,8 @@ class CommandDecoderTest {
         ByteBuf eleven = Unpooled.copiedBuffer("*11\r\n", ISO_8859_1);
         assertThatThrownBy(() -> decoder.decode(eleven, true)).hasMessage("unauthenticated multibulk length");
         ByteBuf large = Unpooled.copiedBuffer("*1\r\n$16385\r\n", ISO_8859_1);
-        assertThatThrownBy(() -> new CommandDecoder().decode(large, true)).hasMessage("unauthenticated bulk length");
+        assertThatThrownBy(() -> new CommandDecoder(8 << 20, 512 << 20).decode(large, true))
+                .hasMessage("unauthenticated bulk length");
     }
 
     @Test

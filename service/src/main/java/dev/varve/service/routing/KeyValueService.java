@@ -34,6 +34,7 @@ import dev.varve.service.counts.KeySpread;
 import dev.varve.sharding.Shards;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.List;
@@ -124,6 +125,21 @@ public final class KeyValueService {
     }
 
     // ---- Writes ----
+
+    /**
+     * Draws the generation for the rows of an upload.
+     *
+     * @throws ServiceException if the store is being replaced
+     */
+    public synchronized long newGeneration() {
+        try {
+            Store store = served.replica().store();
+            return store.state().environment().random().nextLong()
+                    ^ store.state().visibleRevision();
+        } catch (StoreException e) {
+            throw ServiceException.of(e);
+        }
+    }
 
     /** Returns the lookup of the commands' shards. */
     public Homes homes() {

@@ -77,6 +77,10 @@ class SizesTest {
     private static final Pattern NAMES_LIMIT = Pattern.compile(
             "(?s).*(--[a-z]+|limit is \\d|(at most|more than|longer than|exceeds|size from) \\d|\\d characters).*");
 
+    /** The rows whose only value may exceed the limit of values. */
+    private static final Pattern UPLOADS =
+            Pattern.compile("PUT /(put|v1/key)\\?.*|(set|setnx|p?setex) \\$key (\\d+ )?\\$value[a-z ]*");
+
     private static final Pattern ABOUT_SIZE =
             Pattern.compile("(?s).*(bytes|limit|(?<!max)memory|too large|too long|too many).*");
 
@@ -279,7 +283,18 @@ class SizesTest {
                     : row.isRedis()
                             ? new Row(row.need(), row.line().replaceAll("[<>]", "") + " $value", null)
                             : new Row(row.need(), row.line(), "$value");
-            assertThat(exchange(wire, padded, larger, what).isError()).as(what).isTrue();
+            if (row.has("get keepttl")) { // It returns the former value, which must be a string.
+                plant(SHORT, 1);
+            }
+            Answer answer = exchange(wire, padded, larger, what);
+            if (UPLOADS.matcher(row.line()).matches()) {
+                assertThat(answer.isError() && !answer.text().startsWith("-UNKNOWN"))
+                        .as(what + " gets " + answer)
+                        .isFalse();
+                plant(SHORT, 1);
+            } else {
+                assertThat(answer.isError()).as(what).isTrue();
+            }
         });
     }
 

@@ -1,0 +1,120 @@
+package dev.varve.server.net;
+
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.service.Caller;
+import dev.varve.service.WriteTerms;
+import dev.varve.service.routing.KeyValueService;
+import dev.varve.service.uploads.Upload;
+import dev.varve.service.uploads.UploadSizes;
+import io.netty.buffer.ByteBuf;
+import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Passes the body of a request to an {@link Upload}, and stops reading while the store is behind. The request has no
+ * deadline meanwhile. The client must keep the times for bodies, and the store has the request's timeout for each
+ * piece. Used only on the connection's event loop.
+ */
+public final class BodyUpload implements Upload.Owner {
+
+    private final Connection connection;
+    private final Intake intake;
+    private final long timeoutNanos;
+    private final Runnable onProgress;
+    private final Upload upload;
+
+    /** Since when the body waits for the store; null while it waits for the client. */
+    private @Nullable Long pausedNanos;
+
+    /**
+     * The key of an upload, and the terms of its request.
+     *
+     * @param timeoutNanos the time for each write
+     */
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    public record Target(Caller caller, byte[] key, UploadSizes sizes, WriteTerms terms, long timeoutNanos) {}
+
+    /**
+     * Begins the upload of the current request, which has reserved {@link Upload#MEMORY_BYTES}.
+     *
+     * @param onProgress runs when a piece has ended. The body is read on, unless this pauses it again
+     * @throws dev.varve.service.ServiceException if the store is being replaced
+     */
+    public BodyUpload(Connection connection, KeyValueService keys, Target target, Runnable onProgress) {
+        this.connection = connection;
+        this.intake = connection.intake();
+        this.timeoutNanos = target.timeoutNanos;
+        this.onProgress = onProgress;
+        this.upload = new Upload(keys, target.caller, target.key, target.sizes, target.terms, this);
+        intake.upload = this;
+    }
+
+    public Upload upload() {
+        return upload;
+    }
+
+    /** Reads up to this many bytes, and returns their number. If that is less, the body pauses. */
+    public int take(ByteBuf bytes, int count) {
+        ByteBuffer offered = bytes.nioBuffer(bytes.readerIndex(), count);
+        upload.take(offered);
+        int taken = count - offered.remaining();
+        bytes.skipBytes(taken);
+        if (taken < count) {
+            pause();
+        }
+        return taken;
+    }
+
+    /**
+     * Ends the body, or pauses it and returns false while pieces are in flight. Afterwards the request holds no memory,
+     * and the caller must close the {@link #upload}.
+     */
+    public boolean tryEnd() {
+        if (!upload.flush()) {
+            pause();
+            return false;
+        }
+        intake.upload = null;
+        intake.releaseLease();
+        return true;
+    }
+
+    /** Stops reading until the next piece has ended. */
+    private void pause() {
+        pausedNanos = connection.loop().now();
+        intake.work();
+    }
+
+    /** Returns whether the body has waited too long for the store. */
+    boolean isLate(long now) {
+        return pausedNanos != null && now - pausedNanos > timeoutNanos;
+    }
+
+    /** Gives the upload up. Its pieces keep the memory of the request until they have ended. */
+    public void abandon() {
+        intake.upload = null;
+        Tenant tenant = intake.leaseTenant();
+        long bytes = intake.takeLease();
+        upload.close(() -> connection.loop().network().memory().release(tenant, bytes));
+    }
+
+    @Override
+    public long deadlineNanos() {
+        return connection.loop().now() + timeoutNanos;
+    }
+
+    @Override
+    public void later(Runnable task) {
+        connection.later(task);
+    }
+
+    @Override
+    public void pieceEnded() {
+        if (pausedNanos != null) {
+            intake.resumeBody(pausedNanos);
+            pausedNanos = null;
+        }
+        onProgress.run();
+        intake.advance();
+    }
+}

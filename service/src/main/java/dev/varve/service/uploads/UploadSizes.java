@@ -1,0 +1,47 @@
+package dev.varve.service.uploads;
+
+import dev.varve.commands.collections.Generation;
+import dev.varve.commands.collections.Thresholds;
+import dev.varve.commands.operations.ChunkedString;
+import dev.varve.service.SizeLimits;
+import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.RowKeys;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Which values of a key are uploaded, and how they are cut.
+ *
+ * @param plainBytesMax a longer value is uploaded
+ * @param chunkBytes the size of a chunk, a power of two
+ * @param pieceChunks the number of chunks in one write
+ */
+public record UploadSizes(int plainBytesMax, int chunkBytes, int pieceChunks) {
+
+    /** Writes of other clients wait for at most a few pieces of this size. */
+    static final int PIECE_BYTES = 256 << 10;
+
+    private static final int PLAIN_BYTES_MAX = 8 << 20;
+
+    /** Returns the length up to which no value is uploaded, whatever its key and the level are. */
+    public static int alwaysPlainBytes(SizeLimits limits) {
+        return Math.min(PLAIN_BYTES_MAX, Math.min(limits.valueBytesMax(), limits.stringBytesMax()));
+    }
+
+    /**
+     * Returns the sizes for a key, or null if it is too long for rows.
+     *
+     * @param level the level of the data. Only a value that cannot stay plain may raise it
+     */
+    public static @Nullable UploadSizes of(byte[] key, SizeLimits limits, int level) {
+        if (key.length > Math.min(RowKeys.KEY_BYTES_MAX, limits.keyBytesMax())) {
+            return null;
+        }
+        int writeBytes = Math.min(2 * PIECE_BYTES, limits.writeBytesMax() / 2);
+        int fittingBytes = Integer.highestOneBit(Math.min(limits.valueBytesMax(), writeBytes / 2));
+        int chunkBytes = Math.clamp(fittingBytes, 1, Thresholds.DEFAULTS.chunkBytes());
+        int rowBytes = SizeLimits.CHANGE_BYTES + new Generation(key, 0).rowKey(ChunkedString.suffix(0)).length;
+        int pieceChunks = Math.min(PIECE_BYTES / chunkBytes, writeBytes / (rowBytes + chunkBytes));
+        int plainBytes = level >= ClusterLevel.VERSION_0_5 ? alwaysPlainBytes(limits) : limits.valueBytesMax();
+        return pieceChunks == 0 ? null : new UploadSizes(plainBytes, chunkBytes, pieceChunks);
+    }
+}
