@@ -16,6 +16,7 @@ final class CollectionText {
         boolean one = collection.size() == 1;
         String unit = switch (collection.type()) {
             case "hash" -> one ? "field" : "fields";
+            case "string" -> one ? "byte" : "bytes";
             case "list" -> one ? "element" : "elements";
             case "stream" -> one ? "entry" : "entries";
             default -> one ? "member" : "members";

@@ -106,8 +106,7 @@ public final class EntryJson {
                 generator.writeString(text);
             } else {
                 generator.writeStartObject();
-                generator.writeStringProperty(
-                        ItemsJson.BASE64, Base64.getEncoder().encodeToString(string));
+                generator.writeBinaryProperty(ItemsJson.BASE64, string);
                 generator.writeEndObject();
             }
         }
@@ -149,7 +148,7 @@ public final class EntryJson {
         if (text != null) {
             generator.writeStringProperty(name, text);
         } else {
-            generator.writeStringProperty(name64, Base64.getEncoder().encodeToString(bytes));
+            generator.writeBinaryProperty(name64, bytes);
         }
     }
 
@@ -247,7 +246,11 @@ public final class EntryJson {
         if (parser.currentToken() != JsonToken.VALUE_STRING) {
             throw new MalformedEntryException("\"" + name + "\" is not a string");
         }
-        return name.endsWith("64") ? base64(name, parser.getString()) : bytes(name, parser.getString());
+        byte[] text = ItemsJson.utf8(parser);
+        if (text == null) {
+            throw new MalformedEntryException("\"" + name + "\" contains half of a surrogate pair");
+        }
+        return name.endsWith("64") ? base64(name, text) : text;
     }
 
     private static Duration ttl(JsonParser parser) throws MalformedEntryException {
@@ -259,20 +262,12 @@ public final class EntryJson {
         return ttl;
     }
 
-    private static byte[] base64(String name, String text) throws MalformedEntryException {
+    private static byte[] base64(String name, byte[] text) throws MalformedEntryException {
         try {
             return Base64.getDecoder().decode(text);
         } catch (IllegalArgumentException e) {
             throw new MalformedEntryException("\"" + name + "\" is not valid base64: " + e.getMessage());
         }
-    }
-
-    private static byte[] bytes(String name, String text) throws MalformedEntryException {
-        byte[] bytes = Utf8.encode(text);
-        if (bytes == null) {
-            throw new MalformedEntryException("\"" + name + "\" contains half of a surrogate pair");
-        }
-        return bytes;
     }
 
     /** Decodes UTF-8. Returns null if the bytes are not valid UTF-8. */

@@ -14,18 +14,17 @@ final class Base64Text {
         return decode(text.getBytes(StandardCharsets.ISO_8859_1)); // Other characters become a question mark.
     }
 
-    /** Returns the decoded bytes, or null if the text is not base64. */
+    /** Returns the decoded bytes, or null if the text is not base64. Changes the array, as it may be large. */
     static byte @Nullable [] decode(byte[] text) {
-        byte[] standard = text.clone();
-        for (int i = 0; i < standard.length; i++) {
-            if (standard[i] == '-') {
-                standard[i] = '+';
-            } else if (standard[i] == '_') {
-                standard[i] = '/';
+        for (int i = 0; i < text.length; i++) {
+            if (text[i] == '-') {
+                text[i] = '+';
+            } else if (text[i] == '_') {
+                text[i] = '/';
             }
         }
         try {
-            return Base64.getDecoder().decode(standard);
+            return Base64.getDecoder().decode(text);
         } catch (IllegalArgumentException e) {
             return null;
         }

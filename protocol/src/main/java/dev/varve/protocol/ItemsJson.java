@@ -36,11 +36,11 @@ public final class ItemsJson {
         }
     }
 
-    /** Reads the current token as the type of a collection. */
+    /** Reads the current token as the type of a collection, or of a long string. */
     public static String type(JsonParser parser) {
         String type = parser.currentToken() == JsonToken.VALUE_STRING ? JsonBody.shortText(parser) : "";
-        if (!TYPES.contains(type)) {
-            throw new MalformedException("\"type\" is not one of " + String.join(", ", TYPES));
+        if (!TYPES.contains(type) && !type.equals("string")) {
+            throw new MalformedException("\"type\" is not one of " + String.join(", ", TYPES) + ", string");
         }
         return type;
     }
@@ -99,6 +99,11 @@ public final class ItemsJson {
             }
         }
         throw malformed(index, "has something other than strings and objects such as {\"base64\":\"/wA=\"}");
+    }
+
+    /** Reads the current string with little memory. Returns null if it contains half of a surrogate pair. */
+    public static byte @Nullable [] utf8(JsonParser parser) {
+        return JsonBody.utf8(parser);
     }
 
     private static byte[] required(byte @Nullable [] bytes, int index, String otherwise) {

@@ -96,7 +96,7 @@ final class JsonBody {
 
     /** Returns the current string in UTF-8, or null if it contains half of a surrogate pair. */
     static byte @Nullable [] utf8(JsonParser parser) {
-        if (parser.streamReadConstraints().getMaxNameLength() > SHORT_BYTES_MAX) {
+        if (parser.streamReadConstraints().getMaxNameLength() == Integer.MAX_VALUE) { // The body is short.
             return Utf8.encode(parser.getString());
         }
         Utf8Writer bytes = new Utf8Writer(); // As a String, the text would take five times its size.

@@ -36,6 +36,8 @@ final class Utf8Writer extends Writer {
     byte @Nullable [] finish() {
         if (malformed || !half.isEmpty()) {
             return null;
+        } else if (pieces.size() == 1) {
+            return pieces.getFirst();
         }
         ByteBuffer all = ByteBuffer.allocate(length);
         pieces.forEach(all::put);

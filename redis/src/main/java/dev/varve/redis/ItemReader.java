@@ -16,7 +16,7 @@ import java.util.function.Function;
  *
  * <p>Not thread-safe, but one thread may take over from another.
  */
-public final class ItemReader {
+public final class ItemReader implements PartReader {
 
     public static final int PART_BYTES = 256 << 10;
 
@@ -108,12 +108,12 @@ public final class ItemReader {
         return descending ? to : from;
     }
 
-    /** Returns whether a part follows. Every collection has at least one. */
+    @Override
     public boolean hasNext() {
         return hasNext;
     }
 
-    /** Returns the length of the next item if it is larger than a part, without reading it; else 0. */
+    @Override
     public int longItemAhead() {
         if (nextLength < 0) {
             nextLength = 0;
@@ -125,7 +125,7 @@ public final class ItemReader {
         return hasNext && nextLength > PART_BYTES ? nextLength : 0;
     }
 
-    /** Reads the next part. */
+    @Override
     public List<List<byte[]>> next() {
         List<List<byte[]>> part = new ArrayList<>();
         long[] bytes = {0};

@@ -11,17 +11,18 @@ import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Rows;
 import dev.varve.commands.operations.WrongType;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.format.ClusterLevel;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Stores a part of a collection. An item that the type refuses fails the whole command.
+ * Stores a part of a collection or of a long string. An item that the type refuses fails the whole command.
  *
  * @param replaces whether the key is replaced. Otherwise the items are added, and a missing key is created
  * @param timeToLiveMicros 0 unless the key gets a new deadline
- * @param items see {@link Items}
+ * @param items see {@link Items} and {@link StringItem}
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
 public record PutItems(byte[] key, KeyType type, boolean replaces, long timeToLiveMicros, List<List<byte[]>> items)
@@ -33,28 +34,70 @@ public record PutItems(byte[] key, KeyType type, boolean replaces, long timeToLi
     }
 
     @Override
+    public int level() {
+        return type == KeyType.STRING ? ClusterLevel.VERSION_0_5 : ClusterLevel.REDIS;
+    }
+
+    @Override
     public Result apply(KeyView view) {
         KeyType found = replaces ? null : view.type(key);
         if (found != null && found != type) {
             throw WrongType.of(key, found, type);
         }
-        Items.of(type).requireLevel(view, items);
-        Rows present = found == null ? null : view.rows(key);
-        Rows rows = present == null ? view.create(key, type) : present;
-        try {
-            Items.of(type).add(Items.writable(rows, view), items);
-        } catch (CommandException e) {
-            throw new StoreException(
-                    StoreException.Kind.INVALID_ARGUMENT,
-                    "the " + type.text() + " \"" + CommandRights.shown(key) + "\" cannot take these items: "
-                            + e.reply().replaceFirst("^ERR ", ""));
+        if (type == KeyType.STRING) {
+            writeString(view, found == null);
+        } else {
+            addMembers(view, found == null);
         }
-        rows.setFields(rows.fields()); // The key gets a new revision, also if it had all items.
         if (timeToLiveMicros > 0) {
             var _ = Expiry.in(timeToLiveMicros).applyTo(view, key);
         }
         view.emit(KeyEvent.RESTORE, key);
         return Result.of(true);
+    }
+
+    private void addMembers(KeyView view, boolean isNew) {
+        Items.of(type).requireLevel(view, items);
+        Rows present = isNew ? null : view.rows(key);
+        Rows rows = present == null ? view.create(key, type) : present;
+        try {
+            Items.of(type).add(Items.writable(rows, view), items);
+        } catch (CommandException e) {
+            throw refused(StoreException.Kind.INVALID_ARGUMENT, e.reply().replaceFirst("^ERR ", ""));
+        }
+        rows.setFields(rows.fields()); // The key gets a new revision, also if it had all items.
+    }
+
+    /** The string grows only with its items, so an unfinished one is too short, and has no false zeros. */
+    private void writeString(KeyView view, boolean isNew) {
+        if (isNew) {
+            var _ = view.createChunked(key);
+        }
+        for (List<byte[]> strings : items) {
+            StringItem item = checked(strings, view.limits().stringBytesMax());
+            view.write(key, (int) item.offset(), item.bytes());
+        }
+    }
+
+    private StringItem checked(List<byte[]> strings, int lengthMax) {
+        StringItem item;
+        try {
+            item = StringItem.of(strings);
+        } catch (IllegalArgumentException e) {
+            throw refused(StoreException.Kind.INVALID_ARGUMENT, String.valueOf(e.getMessage()));
+        }
+        if (item.stringLength() > lengthMax) {
+            throw refused(
+                    StoreException.Kind.TOO_LARGE,
+                    "it would have " + item.stringLength() + " bytes, the limit is " + lengthMax
+                            + " (--max-string-bytes)");
+        }
+        return item;
+    }
+
+    private StoreException refused(StoreException.Kind kind, String why) {
+        return new StoreException(
+                kind, "the " + type.text() + " \"" + CommandRights.shown(key) + "\" cannot take these items: " + why);
     }
 
     @Override
@@ -88,8 +131,8 @@ public record PutItems(byte[] key, KeyType type, boolean replaces, long timeToLi
 
     static PutItems decode(ByteBuffer in) {
         KeyType type = KeyType.of(in.get());
-        if (type == null || type == KeyType.STRING) {
-            throw new IllegalArgumentException("forwarded items have no type of collection");
+        if (type == null) {
+            throw new IllegalArgumentException("forwarded items have an unknown type");
         }
         boolean replaces = in.get() != 0;
         long timeToLiveMicros = in.getLong();

@@ -87,9 +87,9 @@ public record ServerOptions(
         boolean readsByLease) {
 
     /** The longest string that any options allow. */
-    public static final int STRING_BYTES_BOUND = 2047 << 20;
+    public static final int STRING_BYTES_BOUND = ValueLimits.STRING_BYTES_BOUND;
 
-    private static final int STRING_BYTES = 512 << 20;
+    private static final int STRING_BYTES = ValueLimits.STRING_BYTES_DEFAULT;
 
     /** An edited string stays one value up to this size, and then gets chunks. */
     private static final int PLAIN_STRING_BYTES = 64 << 10;

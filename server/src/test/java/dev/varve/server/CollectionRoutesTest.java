@@ -338,7 +338,11 @@ class CollectionRoutesTest extends SharedServer {
             'type':'hash','items':['a']                        | 400 | invalid-argument | a field and its value
             'type':'zset','items':[['a','nan']]                | 400 | invalid-argument | not a number
             'type':'stream','items':[['entry','x','f','v']]    | 400 | invalid-argument | stream ID
-            'type':'string','items':[]                         | 400 | malformed-body   | is not one of hash
+            'type':'bitmap','items':[]                         | 400 | malformed-body   | is not one of hash
+            'type':'string','items':[[0,'a']]                  | 400 | invalid-argument | an offset, bytes, and
+            'type':'string','items':[[-1,'a',1]]               | 400 | invalid-argument | an offset, bytes, and
+            'type':'string','items':[[4294967296,'a',1]]       | 400 | invalid-argument | ends beyond
+            'type':'string','items':[[0,'a',4294967297]]       | 413 | too-large        | --max-string-bytes
             'type':'list'                                      | 400 | malformed-body   | There is no
             'items':['a']                                      | 400 | malformed-body   | There is no
             'type':'list','items':['a'],'value':'a'            | 400 | malformed-body   | has a value

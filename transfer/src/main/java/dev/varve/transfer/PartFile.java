@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.util.Objects;
 
 /** A file that bears the suffix {@code .part} until it is whole and on the disk. */
 public final class PartFile extends FilterOutputStream {
@@ -75,10 +76,11 @@ public final class PartFile extends FilterOutputStream {
         out.flush();
         channel.force(true);
         Files.move(part, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-        Path directory = file.toAbsolutePath().getParent();
-        if (directory != null) {
-            DiskFileSystem.instance().syncDirectory(directory);
-        }
+        DiskFileSystem.instance().syncDirectory(directory());
+    }
+
+    public Path directory() {
+        return Objects.requireNonNull(file.toAbsolutePath().getParent(), "a file lies in a directory");
     }
 
     @Override

@@ -270,9 +270,9 @@ public final class RestoredKeys implements Closeable {
                 : new RestoredKey(item.key(), item.value(), null, deadlineMicros);
     }
 
-    /** Opens the rows of a key that holds a collection. A hash lacks the fields that have expired by now. */
+    /** Opens the rows of a key that has a head. A hash lacks the fields that have expired by now. */
     public Rows rows(RestoredKey key) {
-        Rows rows = KeyRows.reading(open.stored, key.key(), requireNonNull(key.head(), "the key holds a string"));
+        Rows rows = KeyRows.reading(open.stored, key.key(), requireNonNull(key.head(), "the key holds a plain string"));
         return HashRows.visible(rows, () -> new Times(open.replayed.nowMicros(), open.replayed.nowMicros()));
     }
 

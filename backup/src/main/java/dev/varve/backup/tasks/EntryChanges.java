@@ -65,6 +65,8 @@ final class EntryChanges {
             commitRevision = CommitRevision.namedBy(frame, commitRevision);
             ArchivedChange.Kind kind = kind(frame);
             if (kind != null && frame.keyspace() == Frames.USER) {
+                Head head = frame.hasAttributes() ? Head.decode(frame.value()) : null;
+                int valueBytes = head != null && head.isChunked() ? (int) head.size() : frame.originalLength();
                 write.add(new ArchivedChange(
                         time,
                         incarnation,
@@ -72,8 +74,8 @@ final class EntryChanges {
                         kind,
                         frame.key(),
                         kind == ArchivedChange.Kind.DELETE_RANGE ? frame.value() : new byte[0],
-                        kind == ArchivedChange.Kind.PUT ? frame.originalLength() : 0,
-                        frame.hasAttributes() ? Head.decode(frame.value()) : null));
+                        kind == ArchivedChange.Kind.PUT ? valueBytes : 0,
+                        head == null || head.isChunked() ? null : head));
             } else if (kind == ArchivedChange.Kind.DELETE_RANGE && frame.keyspace() == Frames.SYSTEM) {
                 movesKeys |= Arrays.equals(frame.key(), TRIM_OF_SHARD)
                         || (Arrays.equals(frame.key(), TRIM_OF_ROOT) && Arrays.equals(frame.value(), AFTER_REQUESTS));

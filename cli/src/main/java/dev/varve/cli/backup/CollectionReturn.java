@@ -8,8 +8,8 @@ import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.Rows;
-import dev.varve.redis.ItemReader;
 import dev.varve.redis.MergeReader;
+import dev.varve.redis.PartReader;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -20,14 +20,17 @@ import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Reads one restored collection, to compare it or to put it back. Each instance is used for one of these, once. */
+/**
+ * Reads one restored collection, to compare it or to put it back. Each instance is used for one of these, once. A long
+ * string is compared in the same way.
+ */
 final class CollectionReturn {
 
     private static final int TOO_LARGE = 413;
 
     private final byte[] key;
     private final String type;
-    private final ItemReader items;
+    private final PartReader items;
 
     /** The number of parts that the cluster has taken. */
     private long parts;
@@ -42,7 +45,7 @@ final class CollectionReturn {
         Rows rows = lost.rows(key);
         this.key = key.key();
         this.type = rows.type().text();
-        this.items = new ItemReader(key.key(), rows);
+        this.items = PartReader.of(key.key(), rows);
     }
 
     /** See {@link ItemsDigest#text}. */

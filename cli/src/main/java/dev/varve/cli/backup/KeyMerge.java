@@ -108,7 +108,10 @@ final class KeyMerge {
 
     private boolean isInPass(RestoredKey key) {
         Head head = key.head();
-        return head != null && (head.type() == KeyType.HASH) == (pass == 0) && !MergeJournal.isJournal(key.key());
+        return head != null
+                && key.isCollection()
+                && (head.type() == KeyType.HASH) == (pass == 0)
+                && !MergeJournal.isJournal(key.key());
     }
 
     /** Handles the keys strictly in their order, since the journal has only one position. */

@@ -11,6 +11,8 @@ import dev.varve.client.RangeQuery;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
+import dev.varve.commands.collections.Head;
+import dev.varve.commands.operations.ChunkedString;
 import dev.varve.protocol.ErrorCode;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -26,7 +28,8 @@ import org.jspecify.annotations.Nullable;
  * the same range of the cluster, and then writes. So its memory is bounded, and no range is open during a write.
  *
  * <p>Each put has a condition, so a key that a client writes meanwhile stays. Nothing is deleted. A large collection
- * is put back in parts ({@link CollectionReturn}). In a merge, collections are left to {@link KeyMerge}.
+ * is put back in parts ({@link CollectionReturn}). In a merge, collections are left to {@link KeyMerge}. A string of
+ * any length is one atomic write.
  */
 final class KeyReturn {
 
@@ -165,7 +168,7 @@ final class KeyReturn {
     }
 
     private boolean isMerged(RestoredKey key) {
-        return rules.merge() && key.head() != null;
+        return rules.merge() && key.isCollection();
     }
 
     private void reportNew(Present present) throws IOException {
@@ -177,12 +180,12 @@ final class KeyReturn {
     /** Reports a key that stays as it is. A collection that lacks lost members gets an outcome of its own. */
     private void reportKept(RestoredKey key, Outcome otherwise) throws IOException {
         boolean lacks =
-                key.head() != null && MemberComparison.of(live, lost, key).lacks();
+                key.isCollection() && MemberComparison.of(live, lost, key).lacks();
         listener.found(key.key(), lacks ? Outcome.LACKING : otherwise);
     }
 
     /** A key that differs, with a checksum of the cluster's value. The values of a chunk could fill the heap. */
-    private record Differing(RestoredKey key, String checksum, boolean isCollection) {}
+    private record Differing(RestoredKey key, String checksum, boolean hasParts) {}
 
     private void compare(Present present, @Nullable RestoredKey key, List<Differing> differing) throws IOException {
         if (key == null) {
@@ -193,7 +196,7 @@ final class KeyReturn {
             listener.found(key.key(), Outcome.SAME);
         } else if (lost.isExpired(key)) {
             listener.found(key.key(), Outcome.EXPIRED);
-        } else if (rules.overwrite() ? rules.write() : key.head() != null) {
+        } else if (rules.overwrite() ? rules.write() : key.isCollection()) {
             differing.add(new Differing(key, present.checksum(), present.digest() != null));
         } else {
             listener.found(key.key(), Outcome.DIFFERENT);
@@ -201,8 +204,10 @@ final class KeyReturn {
     }
 
     private boolean isSame(Present present, RestoredKey key) throws IOException {
-        if (present.digest() == null || key.head() == null) {
-            return present.digest() == null && key.head() == null && Arrays.equals(present.value(), key.value());
+        if (key.head() == null) {
+            return present.digest() == null && Arrays.equals(present.value(), key.value());
+        } else if (present.digest() == null) {
+            return !key.isCollection() && new ChunkedString(lost.rows(key)).matches(present.value());
         }
         return present.digest().equals(new CollectionReturn(lost, key).digest());
     }
@@ -230,8 +235,8 @@ final class KeyReturn {
     /** A range has no revisions, so this reads the key again. */
     private void addReplacement(Differing differing, List<Put> puts) throws IOException {
         byte[] key = differing.key().key();
-        String revision = differing.isCollection()
-                ? revisionOfCollection(key, differing.checksum())
+        String revision = differing.hasParts()
+                ? revisionOfParts(key, differing.checksum())
                 : revisionOfString(key, differing.checksum());
         if (revision == null) {
             reportKept(differing.key(), Outcome.CHANGED);
@@ -257,7 +262,7 @@ final class KeyReturn {
     }
 
     /** Returns null if the key no longer has this checksum. The revision is read first, so it is never too new. */
-    private @Nullable String revisionOfCollection(byte[] key, String checksum) throws IOException {
+    private @Nullable String revisionOfParts(byte[] key, String checksum) throws IOException {
         String revision = live.revision(key);
         Present present = live.read(key, _ -> {});
         return present != null && present.checksum().equals(checksum) ? revision : null;
@@ -315,14 +320,12 @@ final class KeyReturn {
     }
 
     private void send(List<Put> puts) throws IOException {
-        if (puts.size() == 1 && puts.getFirst().key().head() != null) {
+        if (puts.size() == 1 && puts.getFirst().key().isCollection()) {
             sendInParts(puts.getFirst());
             return;
         }
         if (puts.size() == 1) { // A single value may be larger than any batch, and is sent without base64.
-            Put put = puts.getFirst();
-            PutOptions options = new PutOptions(lost.ttl(put.key()), put.revision(), put.revision() == null);
-            client.put(put.key().key(), put.key().value(), options);
+            sendString(puts.getFirst());
             return;
         }
         WriteBatch batch = new WriteBatch();
@@ -337,6 +340,17 @@ final class KeyReturn {
             }
         }
         client.write(batch);
+    }
+
+    private void sendString(Put put) throws IOException {
+        RestoredKey key = put.key();
+        PutOptions options = new PutOptions(lost.ttl(key), put.revision(), put.revision() == null);
+        Head head = key.head();
+        if (head == null) {
+            client.put(key.key(), key.value(), options);
+        } else {
+            client.put(key.key(), head.size(), () -> new ChunkedInput(new ChunkedString(lost.rows(key))), options);
+        }
     }
 
     private void sendInParts(Put put) throws IOException {

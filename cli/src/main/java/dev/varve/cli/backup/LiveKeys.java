@@ -26,8 +26,8 @@ final class LiveKeys {
     /**
      * A key of the cluster.
      *
-     * @param value empty for a collection, and in a range of only keys
-     * @param digest that of a collection's items; otherwise null
+     * @param value empty for a key that comes in parts, and in a range of only keys
+     * @param digest the digest of the items of such a key; otherwise null
      */
     record Present(byte[] key, byte[] value, @Nullable String digest) {
 

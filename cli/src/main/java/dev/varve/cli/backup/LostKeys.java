@@ -78,10 +78,10 @@ final class LostKeys {
 
     /** Returns whether a key can share a write with others. */
     static boolean isSmall(RestoredKey key) {
-        return size(key) < CHUNK_BYTES;
+        return size(key) < CHUNK_BYTES && (key.head() == null || key.isCollection());
     }
 
-    /** Opens the rows of a key that holds a collection. */
+    /** Opens the rows of a collection or of a chunked string. */
     Rows rows(RestoredKey key) {
         return restored.rows(renamed(key, to, from));
     }

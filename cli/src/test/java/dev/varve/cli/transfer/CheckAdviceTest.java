@@ -23,7 +23,8 @@ class CheckAdviceTest extends AdviceFixture {
     @Test
     @Follows({
         "Start Varve with a higher --max-key-bytes.",
-        "Start Varve with a higher --max-value-bytes and --max-batch-bytes.",
+        "start it with --max-value-bytes for these keys, and --max-string-bytes for the longest string.",
+        "Start Varve with a higher --max-string-bytes.",
         "Start Varve with a higher --max-connections.",
         "Start every node of Varve with --resp-cluster.",
         "--follow and --finish need",
@@ -33,7 +34,8 @@ class CheckAdviceTest extends AdviceFixture {
         RedisAddress node = startRedis(NO_DELAY, "cluster-enabled yes", "cluster-port " + FreePort.find());
         send(node, "CLUSTER ADDSLOTSRANGE 0 16383");
         await(node, "CLUSTER INFO", "cluster_state:ok");
-        send(node, "SET " + "k".repeat(5000) + " 1", "SETRANGE large 9000000 x");
+        send(node, "SET " + "k".repeat(5000) + " 1", "HSET wide field " + "x".repeat(9_000_000));
+        send(node, "CONFIG SET proto-max-bulk-len 1gb", "SETRANGE long 540000000 x");
         assertThat(check(as("", node))).contains("warning long-key", "warning large-value", "note cluster");
         assertThat(check(mock(withInfo("connected_clients:12000")))).contains("warning connections");
         try (VarveServer without =
@@ -45,7 +47,7 @@ class CheckAdviceTest extends AdviceFixture {
         int resp = FreePort.find();
         awaitOutput(
                 launch("server --data ./larger --http 127.0.0.1:" + http + " --resp 127.0.0.1:" + resp
-                        + " --resp-cluster --max-key-bytes 8KiB --max-value-bytes 10MiB --max-batch-bytes 11MiB"
+                        + " --resp-cluster --max-key-bytes 8KiB --max-value-bytes 10MiB --max-string-bytes 520MiB"
                         + " --max-connections 13000"),
                 "try ");
         shell.environment.put("VARVE_URL", "http://127.0.0.1:" + http);

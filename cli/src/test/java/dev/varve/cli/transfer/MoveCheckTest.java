@@ -47,7 +47,12 @@ class MoveCheckTest extends RedisFixture {
                 .contains("would copy 2 keys", "'app:jobs' (list, 2 B)", "CLIENT UNPAUSE (1 call)", "2 users")
                 .endsWith("Nothing needs action. ");
 
-        send(redis, "SWAPDB 8 9", "SETRANGE big 9000000 x", "SADD " + "k".repeat(5000) + " a", "SET  empty");
+        send(
+                redis,
+                "SWAPDB 8 9",
+                "RPUSH big " + "x".repeat(9_000_000),
+                "SADD " + "k".repeat(5000) + " a",
+                "SET  empty");
         send(redis, "CONFIG SET maxmemory 1gb", "CONFIG SET maxmemory-policy allkeys-lru");
         send(redis, "CONFIG SET notify-keyspace-events KEAm", "SELECT 17", "SET far 1");
         assertThat(check(ExitCode.FAILED, url))
@@ -59,7 +64,7 @@ class MoveCheckTest extends RedisFixture {
                         "warning large-value",
                         "warning eviction",
                         "warning events");
-        assertThat(shell.out()).contains("SWAPDB (1 call)", "'big' (string, 8.6 MiB)", "--max-value-bytes");
+        assertThat(shell.out()).contains("SWAPDB (1 call)", "'big' (list, 8.6 MiB)", "--max-value-bytes");
         assertThat(check(ExitCode.FAILED, as("app", redis)))
                 .containsExactlyInAnyOrder("error forbidden", "warning unchecked", "warning follow-rights");
         assertThat(stored()).isEmpty();

@@ -474,7 +474,7 @@ class TransferTest {
             large.setLength(3L << 30);
         }
         assertThat(varve("import", in.toString(), "--keep-going")).isEqualTo(ExitCode.FAILED);
-        assertThat(shell.err()).contains("The value of 'large'", "3.0 GiB", "64.0 MiB");
+        assertThat(shell.err()).contains("The value of 'large'", "3.0 GiB", "2047 MiB");
         assertThat(stored()).containsOnlyKeys("a", "b");
         // A line may be longer than its value.
         String value = "\\u0001".repeat(12 << 20);

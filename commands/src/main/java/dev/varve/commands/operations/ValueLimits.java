@@ -13,6 +13,11 @@ import dev.varve.storage.StoreOptions;
  */
 public record ValueLimits(int valueBytesMax, int writeBytesMax, int stringBytesMax) {
 
+    /** The default and the highest limit of a server for strings. */
+    public static final int STRING_BYTES_DEFAULT = 512 << 20;
+
+    public static final int STRING_BYTES_BOUND = 2047 << 20;
+
     /** Creates limits under which a string is one value. */
     public ValueLimits(int valueBytesMax, int writeBytesMax) {
         this(valueBytesMax, writeBytesMax, valueBytesMax);

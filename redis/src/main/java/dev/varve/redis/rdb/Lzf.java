@@ -2,8 +2,10 @@ package dev.varve.redis.rdb;
 
 import static dev.varve.redis.rdb.RdbException.require;
 
+import java.util.Arrays;
+
 /**
- * Expands data that LZF has compressed.
+ * Expands data that LZF has compressed, piece by piece.
  *
  * <pre>
  * literal = 000LLLLL bytes{L + 1}
@@ -17,31 +19,75 @@ final class Lzf {
 
     static final String DAMAGED = "a compressed string is damaged";
 
-    private Lzf() {}
+    /** How far back a copy reaches. */
+    private static final int WINDOW_BYTES = 8 << 10;
 
-    /** Fills an array exactly, and returns it. */
-    static byte[] expand(byte[] packed, byte[] plain) {
-        int to = 0;
-        for (int from = 0; from < packed.length; ) {
-            int control = packed[from++] & 0xff;
-            int length = control >>> 5;
-            if (length == 0) {
-                length = control + 1;
-                require(length <= packed.length - from && length <= plain.length - to, DAMAGED);
-                System.arraycopy(packed, from, plain, to, length);
-                from += length;
-                to += length;
-                continue;
+    private final RdbInput in;
+    private long packedBytesLeft;
+    private long plainBytesLeft;
+
+    /** The end of the former pieces. */
+    private byte[] window = {};
+
+    // The present literal or copy. A literal has the distance 0.
+    private int runLeft;
+    private int distance;
+
+    Lzf(RdbInput in, long packedBytes, long plainBytes) {
+        this.in = in;
+        this.packedBytesLeft = packedBytes;
+        this.plainBytesLeft = plainBytes;
+    }
+
+    /** Fills an array with the next bytes. */
+    void expand(byte[] plain) {
+        for (int to = 0; to < plain.length; ) {
+            if (runLeft == 0) {
+                beginRun(to);
             }
-            require(packed.length - from >= (length == 7 ? 2 : 1), DAMAGED);
-            length += 2 + (length == 7 ? packed[from++] & 0xff : 0);
-            int distance = ((control & 0x1f) << Byte.SIZE | (packed[from++] & 0xff)) + 1;
-            require(distance <= to && length <= plain.length - to, DAMAGED);
-            for (int end = to + length; to < end; to++) { // A copy may overlap its source.
-                plain[to] = plain[to - distance];
+            int count = Math.min(runLeft, plain.length - to);
+            if (distance == 0) {
+                in.fill(plain, to, count);
+            } else {
+                for (int from = to - distance; from < to - distance + count; from++) { // It may overlap its source.
+                    plain[from + distance] = from < 0 ? window[window.length + from] : plain[from];
+                }
             }
+            runLeft -= count;
+            to += count;
         }
-        require(to == plain.length, DAMAGED);
-        return plain;
+        plainBytesLeft -= plain.length;
+        if (plainBytesLeft > 0) {
+            slideWindow(plain);
+        } else {
+            require(runLeft == 0 && packedBytesLeft == 0, DAMAGED);
+        }
+    }
+
+    private void beginRun(int filledBytes) {
+        int control = packedByte();
+        int length = control >>> 5;
+        if (length == 0) {
+            runLeft = control + 1;
+            distance = 0;
+            packedBytesLeft -= runLeft;
+            require(packedBytesLeft >= 0, DAMAGED);
+        } else {
+            runLeft = length + 2 + (length == 7 ? packedByte() : 0);
+            distance = ((control & 0x1f) << Byte.SIZE | packedByte()) + 1;
+            require(distance <= window.length + filledBytes, DAMAGED);
+        }
+    }
+
+    private int packedByte() {
+        require(packedBytesLeft-- > 0, DAMAGED);
+        return in.unsignedByte();
+    }
+
+    private void slideWindow(byte[] piece) {
+        int added = Math.min(piece.length, WINDOW_BYTES);
+        int kept = Math.min(window.length, WINDOW_BYTES - added);
+        window = Arrays.copyOfRange(window, window.length - kept, window.length + added);
+        System.arraycopy(piece, piece.length - added, window, kept, added);
     }
 }

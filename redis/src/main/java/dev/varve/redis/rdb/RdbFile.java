@@ -62,8 +62,8 @@ public final class RdbFile {
 
         default void string(Key key, byte[] value) {}
 
-        /** A string that was too long to read. */
-        default void longString(Key key, long bytes) {}
+        /** A string that is too long for one array. It can be read only during the call. */
+        default void longString(Key key, LongString value) {}
 
         /** Must read the value. */
         default void collection(Key key, ValueReader value) {
@@ -188,7 +188,7 @@ public final class RdbFile {
         } else if (encoding != Encoding.STRING.number) {
             visitor.collection(key, value);
         } else {
-            byte[] string = in.stringUpTo(stringBytesMax, length -> visitor.longString(key, length));
+            byte[] string = in.stringUpTo(stringBytesMax, pieces -> visitor.longString(key, pieces));
             if (string != null) {
                 visitor.string(key, string);
             }

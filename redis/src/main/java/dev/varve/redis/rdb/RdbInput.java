@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.util.Objects;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -24,6 +25,7 @@ public final class RdbInput {
     /** The limit of Redis for a string. */
     private static final int STRING_BYTES_MAX = 512 << 20;
 
+    private static final int SKIPPED_PIECE_BYTES = 64 << 10;
     private static final String ENDS_EARLY = "it ends early";
 
     private final InputStream in;
@@ -127,42 +129,44 @@ public final class RdbInput {
         return Objects.requireNonNull(stringUpTo(Long.MAX_VALUE, _ -> {}));
     }
 
-    /** Reads a string. If it is longer than so many bytes, skips it, reports its length, and returns null. */
-    byte @Nullable [] stringUpTo(long bytesMax, LongConsumer skipped) {
+    /** Reads a string. If it is longer than a limit, offers it to a reader, checks the rest, and returns null. */
+    byte @Nullable [] stringUpTo(long bytesMax, Consumer<LongString> reader) {
         int first = unsignedByte();
         if (first >= 0xc0 && first <= 0xc2) {
             return Numbers.text(littleEndian(1 << (first - 0xc0)));
         }
         boolean isPacked = first == 0xc3;
-        long storedBytes = isPacked ? count() : available(length(first));
+        long storedBytes = isPacked ? length() : length(first);
         long plainBytes = isPacked ? length() : storedBytes;
+        available(storedBytes);
         require(plainBytes >= 0 && plainBytes / Lzf.RATIO_MAX <= storedBytes, Lzf.DAMAGED);
+        Consumer<byte[]> filler =
+                isPacked ? new Lzf(this, storedBytes, plainBytes)::expand : piece -> fill(piece, 0, piece.length);
         if (plainBytes > bytesMax) {
-            skip(storedBytes);
-            skipped.accept(plainBytes);
+            LongString string = new LongString(plainBytes, filler);
+            reader.accept(string);
+            string.read(SKIPPED_PIECE_BYTES, (_, _) -> {});
             return null;
         }
-        return isPacked ? Lzf.expand(bytes(storedBytes), allocate(plainBytes)) : bytes(storedBytes);
-    }
-
-    private void skip(long length) {
-        try {
-            in.skipNBytes(available(length));
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
-        remainingBytes -= length;
+        byte[] string = allocate(plainBytes);
+        filler.accept(string);
+        return string;
     }
 
     byte[] bytes(long length) {
         byte[] bytes = allocate(available(length));
+        fill(bytes, 0, bytes.length);
+        return bytes;
+    }
+
+    /** The caller has checked that the input has this many bytes left. */
+    void fill(byte[] bytes, int offset, int length) {
         try {
-            require(in.readNBytes(bytes, 0, bytes.length) == length, ENDS_EARLY);
+            require(in.readNBytes(bytes, offset, length) == length, ENDS_EARLY);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
         remainingBytes -= length;
-        return bytes;
     }
 
     private byte[] allocate(long length) {

@@ -186,6 +186,9 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
 
     @Override
     public void mergePart(byte[] key, String type, long part, List<List<byte[]>> items, @Nullable Duration timeToLive) {
+        if (typeOf(type) == KeyType.STRING) {
+            throw malformed("A \"merge\" takes only collections, and no string.");
+        }
         addPart(key, items);
         write.add(new MergeItems(key, typeOf(type), part == 0, micros(timeToLive), items));
     }

@@ -7,7 +7,7 @@ import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.users.ReadableRanges;
-import dev.varve.redis.ItemReader;
+import dev.varve.redis.PartReader;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.ReadPool;
 import dev.varve.service.Reading;
@@ -68,7 +68,7 @@ public final class RangeEntries implements AutoCloseable {
     private @Nullable Head head;
 
     /** Reads the collection at which the cursor stands; null if it has no further parts. */
-    private @Nullable ItemReader parts;
+    private @Nullable PartReader parts;
 
     private long part;
 
@@ -134,7 +134,7 @@ public final class RangeEntries implements AutoCloseable {
             if (step != Step.COLLECTION || query.shown() != RangeQuery.Shown.ITEMS) {
                 return step;
             }
-            parts = new ItemReader(
+            parts = PartReader.of(
                     key(), HashRows.visible(KeyRows.reading(keys(), key(), head()), reading.replica::times));
             part = -1;
             return Step.NOTHING; // The first item may need memory.
@@ -217,7 +217,7 @@ public final class RangeEntries implements AutoCloseable {
     /** Reads the items of the present part. */
     public List<List<byte[]>> items() {
         try {
-            ItemReader reader = requireNonNull(parts, "each part is read once");
+            PartReader reader = requireNonNull(parts, "each part is read once");
             List<List<byte[]>> items = reader.next();
             parts = reader.hasNext() ? reader : null;
             return items;

@@ -8,10 +8,12 @@ import dev.varve.client.CollectionPart;
 import dev.varve.client.Keys;
 import dev.varve.commands.functions.Libraries;
 import dev.varve.commands.functions.Library;
+import dev.varve.commands.operations.ValueLimits;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.Finding.Severity;
 import dev.varve.storage.StoreOptions;
 import dev.varve.transfer.Meter;
+import dev.varve.transfer.Parts;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.importer.Item;
@@ -55,13 +57,19 @@ public final class DataCheck {
         VALUE(
                 "large-value",
                 WARNING,
-                "a value or member of more than " + Wording.size(VALUE_BYTES),
-                "Start Varve with a higher --max-value-bytes and --max-batch-bytes."),
+                "a member of more than " + Wording.size(VALUE_BYTES) + ", or such a string under a long name",
+                "Varve's limit depends on its memory. To be sure, start it with --max-value-bytes for these keys, and --max-string-bytes for the longest string."),
+        STRING(
+                "large-value",
+                WARNING,
+                "a string of more than " + Wording.size(ValueLimits.STRING_BYTES_DEFAULT),
+                "Start Varve with a higher --max-string-bytes."),
         VALUE_BOUND(
                 "large-value",
                 ERROR,
-                "a value or member of more than " + Wording.size(StoreOptions.VALUE_BYTES_BOUND)
-                        + ", the highest limit",
+                "a value beyond the highest limit, which is " + (ValueLimits.STRING_BYTES_BOUND >> 20)
+                        + " MiB for a string, and " + (StoreOptions.VALUE_BYTES_BOUND >> 20)
+                        + " MiB for a member or under a long name",
                 "Split these values, or delete them.");
 
         final String id;
@@ -153,6 +161,8 @@ public final class DataCheck {
                             + " also leave it out with --keep-going.");
         } else if (part == null) {
             open = new Sized(item.key(), "string", item.valueBytes(), item.valueBytes());
+        } else if (Parts.isOfString(part)) {
+            open = new Sized(item.key(), part.type(), Parts.valueBytes(part), Parts.valueBytes(part));
         } else {
             long widest = open == null ? 0 : open.widestBytes();
             for (List<byte[]> member : part.items()) {
@@ -176,7 +186,11 @@ public final class DataCheck {
                     key.type().equals("string") && key.key().length <= KEY_BYTES_BOUND ? Limit.KEY : Limit.KEY_BOUND,
                     key);
         }
-        if (key.widestBytes() > VALUE_BYTES) {
+        if (key.type().equals("string") && key.key().length <= KEY_BYTES) { // Under a longer name it has no chunks.
+            if (key.bytes() > ValueLimits.STRING_BYTES_DEFAULT) {
+                exceed(key.bytes() <= ValueLimits.STRING_BYTES_BOUND ? Limit.STRING : Limit.VALUE_BOUND, key);
+            }
+        } else if (key.widestBytes() > VALUE_BYTES) {
             exceed(key.widestBytes() <= StoreOptions.VALUE_BYTES_BOUND ? Limit.VALUE : Limit.VALUE_BOUND, key);
         }
     }

@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import dev.varve.client.CollectionPart;
 import dev.varve.client.Entry;
 import dev.varve.redis.Doubles;
+import dev.varve.redis.StringItem;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -90,6 +91,7 @@ final class Summarizer {
                 case "hash" -> addField(item);
                 case "stream" -> addOfStream(item);
                 case "zset" -> addMember(score(item.getLast()), item.subList(0, 1));
+                case StringItem.TYPE -> addOfString(item);
                 case "list" -> addMember(size, item);
                 default -> addMember(0, item);
             }
@@ -99,6 +101,12 @@ final class Summarizer {
     private void addMember(long number, List<byte[]> strings) {
         digest += hash(number, strings);
         size++;
+    }
+
+    /** Equal strings have equal items, from any source. */
+    private void addOfString(List<byte[]> item) {
+        digest += hash(0, item);
+        size = StringItem.of(item).stringLength();
     }
 
     /** Servers write the same score with different digits. Adding zero turns -0 into 0, which Varve stores for it. */

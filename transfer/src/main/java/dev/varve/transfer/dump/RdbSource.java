@@ -218,7 +218,6 @@ public final class RdbSource implements Source {
                 : Duration.ofMillis(Math.clamp(leftMillis, 1, ParameterText.TIME_TO_LIVE_MAX.toMillis()));
         return switch (piece.content()) {
             case Snapshot.Text(byte[] value) -> Item.of(ordinal, stored, value, ttl, steps);
-            case Snapshot.LongText(long bytes) -> new Item(ordinal, stored, bytes, steps, 0, () -> new byte[0]);
             case Snapshot.Members(String type, long part, List<List<byte[]>> items) -> {
                 if (type.equals("hash")) {
                     items.replaceAll(this::field);

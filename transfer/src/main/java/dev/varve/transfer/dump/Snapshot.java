@@ -1,5 +1,7 @@
 package dev.varve.transfer.dump;
 
+import dev.varve.redis.StringItem;
+import dev.varve.redis.rdb.LongString;
 import dev.varve.redis.rdb.RdbFile;
 import dev.varve.redis.rdb.ValueReader;
 import dev.varve.transfer.TransferException;
@@ -30,8 +32,6 @@ final class Snapshot implements AutoCloseable {
     sealed interface Content {}
 
     record Text(byte[] value) implements Content {}
-
-    record LongText(long bytes) implements Content {}
 
     record Members(String type, long part, List<List<byte[]>> items) implements Content {}
 
@@ -144,8 +144,14 @@ final class Snapshot implements AutoCloseable {
         }
 
         @Override
-        public void longString(RdbFile.Key key, long bytes) {
-            add(key, new LongText(bytes), 0);
+        public void longString(RdbFile.Key key, LongString value) {
+            part = 0;
+            value.read(StringItem.BYTES, (bytes, offset) -> {
+                List<List<byte[]>> needed = new StringItem(offset, bytes, value.length()).asPart();
+                if (!needed.isEmpty()) {
+                    add(key, new Members(StringItem.TYPE, part++, needed), bytes.length);
+                }
+            });
         }
 
         @Override

@@ -1,6 +1,7 @@
 package dev.varve.transfer.dump;
 
 import dev.varve.client.Keys;
+import dev.varve.redis.rdb.LongString;
 import dev.varve.redis.rdb.RdbFile;
 import dev.varve.redis.rdb.ValueReader;
 import dev.varve.transfer.TransferException;
@@ -85,7 +86,7 @@ final class SnapshotSurvey implements RdbFile.Visitor {
     }
 
     @Override
-    public void longString(RdbFile.Key key, long bytes) {
+    public void longString(RdbFile.Key key, LongString value) {
         add(key);
     }
 

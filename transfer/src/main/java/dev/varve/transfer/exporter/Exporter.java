@@ -9,9 +9,13 @@ import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
+import dev.varve.redis.StringItem;
 import dev.varve.transfer.Meter;
 import dev.varve.transfer.Outage;
+import dev.varve.transfer.Parts;
 import dev.varve.transfer.Prefix;
+import dev.varve.transfer.TransferException;
+import dev.varve.transfer.Wording;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
@@ -80,7 +84,7 @@ public final class Exporter {
     }
 
     private void copy(RangeQuery range, Sink sink) throws IOException {
-        try (RangeReader reader = open(range, sink)) {
+        try (RangeReader reader = stale ? client.staleEntriesWithItems(range) : client.entriesWithItems(range)) {
             Listed listed = reader.nextListed();
             snapshots++;
             byte[] broken = begun;
@@ -90,21 +94,14 @@ public final class Exporter {
                 begun = null;
             }
             for (; listed != null; listed = reader.nextListed()) {
-                write(listed, sink);
+                write(listed, reader, sink);
             }
             endCollection();
             outage.answered();
         }
     }
 
-    private RangeReader open(RangeQuery range, Sink sink) {
-        if (sink.keepsCollections()) {
-            return stale ? client.staleEntriesWithItems(range) : client.entriesWithItems(range);
-        }
-        return stale ? client.staleEntriesWithTypes(range) : client.entriesWithTypes(range);
-    }
-
-    private void write(Listed listed, Sink sink) throws IOException {
+    private void write(Listed listed, RangeReader reader, Sink sink) throws IOException {
         if (!Arrays.equals(listed.key(), begun)) {
             endCollection();
         }
@@ -114,27 +111,63 @@ public final class Exporter {
         switch (listed) {
             case Entry entry -> {
                 String refusal = sink.write(new Entry(name(entry.key()), entry.value(), entry.ttl()));
-                if (refusal == null) {
-                    written++;
-                    writtenBytes += entry.value().length;
-                    withoutTtl += entry.ttl() != null && !sink.keepsTtl() ? 1 : 0;
-                } else {
-                    refuse(entry.key(), refusal);
-                }
-                done(entry.key());
+                count(entry, entry.value().length, refusal, sink);
                 progress.step(entry.value().length);
             }
-            case CollectionInfo collection -> {
-                refuse(collection.key(), "it holds a " + collection.type() + ", which only NDJSON can keep");
-                done(collection.key());
-            }
-            case CollectionPart part -> {
+            case CollectionPart part
+            when sink.keepsCollections() -> {
                 sink.write(new CollectionPart(name(part.key()), part.type(), part.part(), part.items(), part.ttl()));
                 begun = part.key();
-                begunBytes = (part.part() == 0 ? 0 : begunBytes) + part.sizeBytes();
+                begunBytes = (part.part() == 0 ? 0 : begunBytes) + Parts.valueBytes(part);
                 progress.step(part.sizeBytes());
             }
+            case CollectionPart part
+            when Parts.isOfString(part) && sink instanceof FileSink files -> join(part, reader, files);
+            case CollectionPart part -> {
+                if (part.part() == 0) {
+                    count(part, 0, whyNotKept(part), sink);
+                }
+                progress.step(part.sizeBytes());
+            }
+            case CollectionInfo _ -> throw withoutItems(listed);
         }
+    }
+
+    private static String whyNotKept(CollectionPart part) {
+        return Parts.isOfString(part)
+                ? "its value has more than " + Wording.size(StringItem.WHOLE_BYTES_MAX)
+                        + ", which is too long for a cell. NDJSON, a directory or a zip file can keep it"
+                : "it holds a " + part.type() + ", which only NDJSON can keep";
+    }
+
+    /** Reads the further parts of a string, and then writes its file. */
+    private void join(CollectionPart first, RangeReader reader, FileSink sink) throws IOException {
+        try (StringSpool spool = new StringSpool(sink.spoolDirectory())) {
+            for (CollectionPart part = first; !spool.add(part); ) {
+                progress.step(part.sizeBytes());
+                if (!(reader.nextListed() instanceof CollectionPart next) || next.part() != part.part() + 1) {
+                    throw withoutItems(first);
+                }
+                part = next;
+            }
+            count(first, spool.length(), sink.write(name(first.key()), spool.content()), sink);
+        }
+    }
+
+    private static TransferException withoutItems(Listed listed) {
+        return new TransferException("The answer of the server lacks items of " + Keys.show(listed.key()) + ".");
+    }
+
+    /** Counts a key that the sink has kept or refused as a whole. */
+    private void count(Listed listed, long bytes, @Nullable String refusal, Sink sink) {
+        if (refusal == null) {
+            written++;
+            writtenBytes += bytes;
+            withoutTtl += listed.ttl() != null && !sink.keepsTtl() ? 1 : 0;
+        } else {
+            refuse(listed.key(), refusal);
+        }
+        done(listed.key());
     }
 
     private void endCollection() {

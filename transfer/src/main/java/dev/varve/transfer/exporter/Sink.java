@@ -12,7 +12,7 @@ public interface Sink extends AutoCloseable {
     @Nullable
     String write(Entry entry) throws IOException;
 
-    /** Whether it takes the parts of collections. */
+    /** Whether it takes the parts of collections and of long strings. */
     default boolean keepsCollections() {
         return false;
     }

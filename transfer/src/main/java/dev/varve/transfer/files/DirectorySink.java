@@ -1,9 +1,10 @@
 package dev.varve.transfer.files;
 
-import dev.varve.client.Entry;
 import dev.varve.transfer.TransferException;
-import dev.varve.transfer.exporter.Sink;
+import dev.varve.transfer.exporter.FileSink;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A file for each entry. Nothing is ever written outside the directory: neither by a key's parts, nor through a link.
  */
-public final class DirectorySink implements Sink {
+public final class DirectorySink implements FileSink {
 
     private final Path root;
     private final boolean overwrite;
@@ -30,8 +31,12 @@ public final class DirectorySink implements Sink {
     }
 
     @Override
-    public @Nullable String write(Entry entry) throws IOException {
-        byte[] key = entry.key();
+    public Path spoolDirectory() {
+        return root;
+    }
+
+    @Override
+    public @Nullable String write(byte[] key, InputStream value) throws IOException {
         String refusal = PathKeys.refusal(key);
         if (refusal == null) {
             refusal = rootBytes + key.length > PathKeys.PATH_BYTES_MAX ? "its path is too long" : folders.refusal(key);
@@ -54,12 +59,9 @@ public final class DirectorySink implements Sink {
             throw new TransferException(
                     "The file " + file + " is a symbolic link, which export does not follow. Remove it.");
         }
-        try {
-            if (overwrite) {
-                Files.write(file, entry.value());
-            } else {
-                Files.write(file, entry.value(), StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
-            }
+        try (OutputStream out =
+                overwrite ? Files.newOutputStream(file) : Files.newOutputStream(file, StandardOpenOption.CREATE_NEW)) {
+            value.transferTo(out);
             return null;
         } catch (FileAlreadyExistsException e) {
             throw new TransferException("The file " + file + " exists already. Use --overwrite to replace it.", e);

@@ -94,13 +94,8 @@ public final class DirectorySource implements Source {
         }
         int ordinal = next++;
         Found found = files.get(ordinal);
-        return new Item(
-                ordinal,
-                found.key(),
-                found.bytes(),
-                found.bytes(),
-                found.checksum(),
-                () -> Files.readAllBytes(found.file()));
+        return new Item(ordinal, found.key(), found.bytes(), found.bytes(), found.checksum(), (Item.StreamedValue)
+                () -> Files.newInputStream(found.file()));
     }
 
     @Override

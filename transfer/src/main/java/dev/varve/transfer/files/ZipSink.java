@@ -1,17 +1,18 @@
 package dev.varve.transfer.files;
 
-import dev.varve.client.Entry;
 import dev.varve.transfer.PartFile;
-import dev.varve.transfer.exporter.Sink;
+import dev.varve.transfer.exporter.FileSink;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.LocalDateTime;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
 import org.jspecify.annotations.Nullable;
 
 /** A zip file. The entries have no time of their own, so that the same store gives the same bytes. */
-public final class ZipSink implements Sink {
+public final class ZipSink implements FileSink {
 
     static final LocalDateTime NO_TIME = LocalDateTime.of(1980, 1, 1, 0, 0);
 
@@ -25,8 +26,12 @@ public final class ZipSink implements Sink {
     }
 
     @Override
-    public @Nullable String write(Entry entry) throws IOException {
-        byte[] key = entry.key();
+    public Path spoolDirectory() {
+        return file.directory();
+    }
+
+    @Override
+    public @Nullable String write(byte[] key, InputStream value) throws IOException {
         String refusal = PathKeys.zipRefusal(key);
         if (refusal == null) {
             refusal = folders.refusal(key);
@@ -35,7 +40,7 @@ public final class ZipSink implements Sink {
             ZipEntry named = new ZipEntry(new String(key, StandardCharsets.UTF_8));
             named.setTimeLocal(NO_TIME);
             zip.putNextEntry(named);
-            zip.write(entry.value());
+            value.transferTo(zip);
             zip.closeEntry();
         }
         return refusal;

@@ -237,30 +237,58 @@ public final class ZipSource implements Source {
                 found.entry().getSize(),
                 found.entry().getSize(),
                 (int) (checksum.getValue() ^ found.entry().getCrc()),
-                () -> value(found));
+                (Item.StreamedValue) () -> new Verified(found));
     }
 
     /**
-     * Reads at most the size that the directory states, which the importer has checked against its limit. The array
-     * grows with the bytes that really come, so neither a false size nor a zip bomb takes more memory than that.
+     * Reads at most the size that the directory states, so neither a false size nor a zip bomb takes more memory than
+     * that. The last bytes are returned only if the checksum is right.
      */
-    private byte[] value(Found found) throws IOException {
-        ZipArchiveEntry entry = found.entry();
-        check(found);
-        byte[] value;
-        try (InputStream content = content(entry)) {
-            value = content.readNBytes(Math.toIntExact(entry.getSize()));
-        } catch (ClosedChannelException e) {
-            throw e; // The import is being stopped.
-        } catch (IOException | RuntimeException e) {
-            throw new TransferException(damaged(found), e);
+    private final class Verified extends InputStream {
+        private final Found found;
+        private final CRC32 crc = new CRC32();
+        private @Nullable InputStream in;
+        private long leftBytes;
+
+        Verified(Found found) {
+            check(found);
+            this.found = found;
+            this.leftBytes = found.entry().getSize();
         }
-        CRC32 crc = new CRC32();
-        crc.update(value);
-        if (value.length != entry.getSize() || crc.getValue() != entry.getCrc()) {
-            throw new TransferException(damaged(found));
+
+        @Override
+        public int read() throws IOException {
+            byte[] one = new byte[1];
+            return read(one, 0, 1) < 0 ? -1 : Byte.toUnsignedInt(one[0]);
         }
-        return value;
+
+        @Override
+        public int read(byte[] bytes, int offset, int length) throws IOException {
+            int wanted = (int) Math.min(length, leftBytes);
+            int count;
+            try {
+                in = in == null ? content(found.entry()) : in;
+                count = in.readNBytes(bytes, offset, wanted);
+            } catch (ClosedChannelException e) {
+                throw e; // The import is being stopped.
+            } catch (IOException | RuntimeException e) {
+                throw new TransferException(damaged(found), e);
+            }
+            crc.update(bytes, offset, count);
+            leftBytes -= count;
+            if (count < wanted
+                    || (leftBytes == 0 && crc.getValue() != found.entry().getCrc())) {
+                throw new TransferException(damaged(found));
+            }
+            return count == 0 && length > 0 ? -1 : count;
+        }
+
+        @Override
+        public void close() throws IOException {
+            if (in != null) {
+                in.close();
+            }
+        }
     }
 
     int count() {

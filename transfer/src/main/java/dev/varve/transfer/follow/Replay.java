@@ -267,6 +267,11 @@ final class Replay implements AutoCloseable {
             apply(steps.subList(1, steps.size()), next);
             return;
         }
+        List<byte[]> upload = steps.size() == 1 ? steps.getFirst().asUpload() : null;
+        if (upload != null) {
+            upload(steps.getFirst(), upload, next);
+            return;
+        }
         Refusal refusal = attempt(steps, next);
         if (refusal == null) {
             return;
@@ -281,6 +286,21 @@ final class Replay implements AutoCloseable {
         } else {
             throw refused(steps.getFirst(), refusal.message());
         }
+    }
+
+    /** Stores a long string outside of a script. That is atomic, and can be repeated while the position stays. */
+    private void upload(Step step, List<byte[]> command, Position next) {
+        apply(List.of(), stored()); // Fails if another import has taken over.
+        if (port.ask(command) instanceof Refusal refusal) {
+            throw refused(step, refusal.message());
+        }
+        Object reply = port.ask(script(List.of(), next));
+        if (reply instanceof Refusal refusal) {
+            throw Port.refused("store the position", refusal.message());
+        }
+        // No position guards an upload. If another import has moved on meanwhile, only a new copy is exact.
+        stored = Long.valueOf(0).equals(reply) ? next : move.reset(slots);
+        requireSuccess(reply);
     }
 
     /** Returns null if the steps are applied, and a refusal if nothing was written. */

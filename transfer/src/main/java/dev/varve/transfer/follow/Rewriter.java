@@ -177,7 +177,10 @@ final class Rewriter {
         return sets;
     }
 
-    /** A dump of a hash has the deadlines of its fields inside, so such a hash is set field by field. */
+    /**
+     * A dump of a hash has the deadlines of its fields inside, so such a hash is set field by field. A long string
+     * becomes an {@linkplain Step#asUpload upload}.
+     */
     private List<List<byte[]>> restore(List<byte[]> words) {
         byte[] key = words.get(1);
         byte[] payload = words.get(3);
@@ -189,6 +192,12 @@ final class Rewriter {
             ValueReader value = new ValueReader(in, in.unsignedByte());
             if (value.type().text().equals("hash")) {
                 value.read(fields::add);
+            } else if (value.type().text().equals("string")) {
+                byte[] string = in.string();
+                if (string.length > Step.VALUE_BYTES_MAX) {
+                    return List.of(
+                            number(deadline) == 0 ? of("SET", key, string) : of("SET", key, string, "PXAT", deadline));
+                }
             }
         }
         if (fields.stream().allMatch(field -> field.size() == 2)) {

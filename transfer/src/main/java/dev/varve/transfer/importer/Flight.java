@@ -25,7 +25,7 @@ final class Flight {
     private static final long BYTES_MAX = 64L << 20;
 
     private static final int BATCH_ITEMS_MAX = 1000;
-    private static final int BATCH_BYTES_MAX = 256 << 10;
+    static final int BATCH_BYTES_MAX = 256 << 10;
 
     private final int workersMax;
     private final Runnable worker;

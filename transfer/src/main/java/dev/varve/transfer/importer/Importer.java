@@ -4,6 +4,7 @@ import dev.varve.client.CollectionPart;
 import dev.varve.client.ConditionFailedException;
 import dev.varve.client.EntryJson;
 import dev.varve.client.Keys;
+import dev.varve.client.Listed;
 import dev.varve.client.PutOptions;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.RangeReader;
@@ -11,11 +12,12 @@ import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.client.WriteBatch;
+import dev.varve.commands.operations.ValueLimits;
 import dev.varve.protocol.ErrorCode;
-import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
 import dev.varve.transfer.Meter;
 import dev.varve.transfer.Outage;
+import dev.varve.transfer.Parts;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import java.io.ByteArrayOutputStream;
@@ -23,6 +25,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -93,7 +96,8 @@ public final class Importer {
             @Nullable String valueText) {
         static Ready of(Item item, byte[] value) {
             String keyText = EntryJson.utf8(item.key());
-            return new Ready(item, value, keyText, keyText == null ? null : EntryJson.utf8(value));
+            boolean goesAlone = value.length > Flight.BATCH_BYTES_MAX; // So it needs no copy as text.
+            return new Ready(item, value, keyText, keyText == null || goesAlone ? null : EntryJson.utf8(value));
         }
 
         /** Whether {@code /batchput}, which servers of all versions have, can store it. */
@@ -232,9 +236,9 @@ public final class Importer {
         byte[] key = item.key();
         while (true) {
             try {
-                byte[] value = client.get(key);
+                boolean exists = item.part() == null && !item.isLong() ? client.get(key) != null : isListed(key);
                 outage.answered();
-                if (value != null) {
+                if (exists) {
                     return;
                 }
                 break;
@@ -248,6 +252,15 @@ public final class Importer {
         throw new TransferException("The journal " + journal.file() + " lists " + Keys.show(key)
                 + " as imported, but the server does not have this key. It may be another store, or the key"
                 + " was deleted. Use --restart to import everything again.");
+    }
+
+    /** Looks for a key without reading its value. */
+    private boolean isListed(byte[] key) {
+        try (RangeReader reader =
+                client.entriesWithTypes(RangeQuery.between(key, key).withKeysOnly())) {
+            Listed first = reader.nextListed();
+            return first != null && Arrays.equals(first.key(), key);
+        }
     }
 
     /** Sends what waits until nothing does. */
@@ -270,6 +283,10 @@ public final class Importer {
                 putAlone(item, part);
                 continue;
             }
+            if (item.isLong()) {
+                upload(item);
+                continue;
+            }
             byte[] value = part == null ? read(item) : new byte[0];
             if (value != null) {
                 batch.add(Ready.of(item, value));
@@ -280,21 +297,49 @@ public final class Importer {
         }
     }
 
-    /** The value; null if there is none that a server takes, and that does not end the import. */
+    /** The value; null if it cannot be read, and that does not end the import. */
     private byte @Nullable [] read(Item item) {
-        String why;
-        if (item.valueBytes() > StoreOptions.VALUE_BYTES_BOUND) { // It might not even fit into memory.
-            why = "The value of " + Keys.show(item.key()) + " has " + Wording.size(item.valueBytes())
-                    + ". The highest limit of a server is " + Wording.size(StoreOptions.VALUE_BYTES_BOUND) + ".";
-        } else {
+        try {
+            return item.value().read();
+        } catch (IOException | TransferException e) {
+            refuse(item, Wording.failure(e), null);
+            return null;
+        }
+    }
+
+    /** Stores a long value atomically, without holding it in memory. */
+    private void upload(Item item) throws IOException {
+        if (item.valueBytes() > ValueLimits.STRING_BYTES_BOUND) {
+            refuse(
+                    item,
+                    "The value of " + Keys.show(item.key()) + " has " + Wording.size(item.valueBytes())
+                            + ". The highest limit of a server is " + (ValueLimits.STRING_BYTES_BOUND >> 20) + " MiB.",
+                    null);
+            return;
+        }
+        MeteredValue value = new MeteredValue(item, progress);
+        long sentAt = Delays.nowMillis();
+        while (true) {
             try {
-                return item.value().read();
+                client.put(item.key(), item.valueBytes(), value, new PutOptions(item.timeLeft(), null, false));
+                break;
             } catch (IOException | TransferException e) {
-                why = Wording.failure(e);
+                refuse(item, "Cannot read " + Keys.show(item.key()) + ": " + Wording.failure(e), null);
+                return;
+            } catch (VarveException e) {
+                if (e instanceof RefusedException refusal && refusal.status() < 500) {
+                    refuse(item, "The server refused " + Keys.show(item.key()) + ": " + e.getMessage(), refusal);
+                    return;
+                }
+                outage.pauseOrThrow(e);
             }
         }
-        refuse(item, why, null);
-        return null;
+        outage.answered();
+        delays.correct(Delays.late(List.of(item), sentAt));
+        sent.incrementAndGet();
+        sentBytes.addAndGet(item.valueBytes());
+        journal.acknowledge(List.of(item));
+        remove(List.of(item));
     }
 
     /** Stores the entries, or parts of them if the server refuses the whole, so that only the wrong one is left out. */
@@ -401,7 +446,7 @@ public final class Importer {
                         item,
                         e instanceof ConditionFailedException
                                 ? "Another client has changed " + what + " during its import, so it is incomplete."
-                                : "The server refused part " + part.part() + " of " + what + ": " + e.getMessage(),
+                                : "The server refused part " + part.part() + " of " + what + ": " + reason(e),
                         e);
                 return;
             }
@@ -409,6 +454,13 @@ public final class Importer {
         }
         sequence.refuse();
         skip(item, "Skipping " + what + ": this server is too old for collections. Upgrade it.");
+    }
+
+    private static String reason(RefusedException refusal) {
+        String message = String.valueOf(refusal.getMessage());
+        return message.contains("\"type\" is not one of")
+                ? "It is too old for such long strings. Upgrade it."
+                : message;
     }
 
     private static boolean knowsNoCollections(RefusedException refusal) {
@@ -448,7 +500,7 @@ public final class Importer {
                 whole.add(item);
             } else {
                 sent.addAndGet(sequence(item).isNew() ? 1 : 0);
-                sentBytes.addAndGet(item.part().sizeBytes());
+                sentBytes.addAndGet(Parts.valueBytes(item.part()));
                 whole.addAll(sequence(item).acknowledge(item));
             }
         }

@@ -1,9 +1,12 @@
 package dev.varve.transfer.importer;
 
 import dev.varve.client.CollectionPart;
+import dev.varve.redis.StringItem;
 import dev.varve.storage.io.Environment;
 import dev.varve.transfer.TransferException;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
@@ -78,6 +81,11 @@ public record Item(
         return new Item(ordinal, key, valueBytes, steps, checksum, ttl, value, part, now);
     }
 
+    /** Whether this is a string that goes by a request of its own, as a stream. */
+    boolean isLong() {
+        return part == null && valueBytes > StringItem.WHOLE_BYTES_MAX;
+    }
+
     /** Whether the key ends at a point in time, and not some time after its write. */
     boolean hasDeadline() {
         return ttl != null && ttlStart != null;
@@ -138,5 +146,24 @@ public record Item(
          * @throws TransferException if the source is damaged here; the message names the place
          */
         byte[] read() throws IOException;
+
+        /** Opens the value. Damage fails a read before the last byte is returned. */
+        default InputStream open() throws IOException {
+            return new ByteArrayInputStream(read());
+        }
+    }
+
+    /** A value of any length, such as a file. */
+    public interface StreamedValue extends Value {
+
+        @Override
+        InputStream open() throws IOException;
+
+        @Override
+        default byte[] read() throws IOException {
+            try (InputStream in = open()) {
+                return in.readAllBytes();
+            }
+        }
     }
 }

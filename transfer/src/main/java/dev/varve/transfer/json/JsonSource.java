@@ -35,6 +35,7 @@ public final class JsonSource implements Source {
     private final SourceText text;
     private final JsonParser parser;
     private final byte[] prefix;
+    private final StringPartsCheck strings = new StringPartsCheck();
     /** Null if these are entries of Varve. */
     private final @Nullable EtcdOutput etcd;
 
@@ -85,10 +86,12 @@ public final class JsonSource implements Source {
             }
             line = parser.currentTokenLocation().getLineNr();
             if (token == null) {
+                strings.requireComplete();
                 return null;
             }
             entry = EntryJson.readListed(parser);
-        } catch (EntryJson.MalformedEntryException e) {
+            strings.add(entry);
+        } catch (EntryJson.MalformedEntryException | IllegalArgumentException e) {
             throw malformed(line, e.getMessage(), e);
         } catch (JacksonIOException e) {
             throw new TransferException(text.name() + ": " + Wording.failure(e), e);

@@ -96,7 +96,7 @@ public final class NdjsonSink implements Sink {
         generator.writeStringProperty(
                 keyText == null ? "key64" : "key",
                 keyText == null ? Base64.getEncoder().encodeToString(entry.key()) : keyText);
-        generator.writeStringProperty("value64", Base64.getEncoder().encodeToString(entry.value()));
+        generator.writeBinaryProperty("value64", entry.value());
         EntryJson.writeTtl(generator, entry.ttl());
         generator.writeEndObject();
     }

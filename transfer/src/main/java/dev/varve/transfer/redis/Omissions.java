@@ -21,7 +21,7 @@ public final class Omissions {
         TYPE,
         /** The user may not read the key. */
         FORBIDDEN,
-        /** The key got another type, or lost a group, or is a list that changed between two pieces. */
+        /** The key got another type, or lost a group, or is a list or long string that changed between two pieces. */
         CHANGED,
         /** Redis does not tell when the fields of a hash expire. */
         FIELD_EXPIRY,

@@ -2,9 +2,11 @@ package dev.varve.transfer.redis;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.varve.redis.StringItem;
 import dev.varve.transfer.TransferException;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -26,21 +28,30 @@ abstract class RedisCollection {
 
     boolean isComplete;
 
+    /** Whether a reply has shown that the items so far are not those of the key. */
+    boolean hasChanged;
+
     RedisCollection(byte[] key, String type) {
         this.key = key;
         this.type = type;
     }
 
-    /** Returns a reader for one of {@code ItemsJson.TYPES}. */
+    /** Returns a reader for one of {@code ItemsJson.TYPES}, or for a long string. */
     static RedisCollection of(byte[] key, String type) {
         return switch (type) {
             case "hash" -> new Scanned(key, type, "HSCAN", 2);
             case "set" -> new Scanned(key, type, "SSCAN", 1);
             case "zset" -> new Scanned(key, type, "ZSCAN", 2);
             case "list" -> new Indexed(key, type);
+            case StringItem.TYPE -> new Ranged(key);
             case "stream" -> new RedisStream(key, type);
             default -> throw new IllegalArgumentException("not a type of collection: " + type);
         };
+    }
+
+    /** Returns whether the pieces are read by their positions, so that a change between them spoils the copy. */
+    final boolean needsWatch() {
+        return this instanceof Indexed || this instanceof Ranged;
     }
 
     /** Returns the next command. */
@@ -51,7 +62,7 @@ abstract class RedisCollection {
 
     /** Like {@link #items}, and adapts the size of the next piece. */
     final List<List<byte[]>> take(@Nullable Object reply) {
-        List<List<byte[]>> items = items(array(reply));
+        List<List<byte[]>> items = items(this instanceof Ranged ? Collections.singletonList(reply) : array(reply));
         long bytes = 1;
         for (List<byte[]> item : items) {
             bytes += item.stream().mapToLong(string -> string.length).sum();
@@ -134,6 +145,36 @@ abstract class RedisCollection {
             cursor = string(reply, 0);
             isComplete = new String(cursor, UTF_8).equals("0");
             return grouped(array(at(reply, 1)), stringsPerItem);
+        }
+    }
+
+    /** A long string. Each of its replies is a single value, which it gets as a list of one. */
+    private static final class Ranged extends RedisCollection {
+        private long length = -1;
+        private long offset;
+
+        Ranged(byte[] key) {
+            super(key, StringItem.TYPE);
+        }
+
+        @Override
+        byte[][] command() {
+            return length < 0
+                    ? strings("STRLEN", key)
+                    : strings("GETRANGE", key, offset, offset + StringItem.BYTES - 1);
+        }
+
+        @Override
+        List<List<byte[]>> items(List<?> reply) {
+            if (length < 0) {
+                length = as(Long.class, reply.getFirst());
+                return List.of();
+            }
+            StringItem item = new StringItem(offset, string(reply, 0), length);
+            hasChanged = item.bytes().length != StringItem.sizeAt(offset, length);
+            isComplete = item.isLast();
+            offset = item.end();
+            return item.asPart();
         }
     }
 

@@ -3,6 +3,7 @@ package dev.varve.transfer.redis;
 import static dev.varve.transfer.redis.RedisCollection.strings;
 
 import dev.varve.client.CollectionPart;
+import dev.varve.redis.StringItem;
 import dev.varve.transfer.redis.RedisConnection.Refusal;
 import java.io.IOException;
 import java.time.Duration;
@@ -18,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Reads the collections that a scan of Redis has found, and passes on their parts. Most collections are small, so the
  * first pieces of many are requested together. The others are then read one by one, with a request for each piece.
+ * A long string is read like a large collection.
  *
  * <p>If {@link #read} fails with the connection, it can go on with another one. For one thread.
  */
@@ -47,7 +49,7 @@ public final class RedisCollections {
     /** Whether a part was passed on, also if the collection is being read again. */
     private boolean isBegun;
 
-    /** The connection that watches the list for changes, or null. */
+    /** The connection that watches the list or string for changes, or null. */
     private @Nullable RedisConnection watching;
 
     /** The parts of hashes that wait for the deadlines of their fields, also while the connection is replaced. */
@@ -60,7 +62,7 @@ public final class RedisCollections {
     }
 
     public void add(byte[] key, String type) {
-        (type.equals("stream") ? large : untried).add(RedisCollection.of(key, type));
+        (type.equals("stream") || type.equals(StringItem.TYPE) ? large : untried).add(RedisCollection.of(key, type));
     }
 
     public boolean isEmpty() {
@@ -152,7 +154,7 @@ public final class RedisCollections {
     @SuppressWarnings("ReferenceEquality") // A new connection is a new object.
     private void readPiece(RedisConnection redis, boolean hasTransactions, boolean fieldsMayExpire) throws IOException {
         RedisCollection collection = large.getFirst();
-        if (collection.type.equals("list") && hasTransactions && watching != redis) {
+        if (collection.needsWatch() && hasTransactions && watching != redis) {
             // The first piece, or the watch was lost with its connection.
             redis.send(strings("WATCH", collection.key));
             redis.flush();
@@ -171,19 +173,27 @@ public final class RedisCollections {
         Object reply = redis.receive();
         Object millisLeft = redis.receive();
         if (!isReadable(collection, reply, millisLeft)) {
-            if (isBegun) { // An empty first part deletes what was imported of it.
-                parts.accept(new CollectionPart(collection.key, "set", 0, List.of(), null));
-            }
-            next();
-            if (hasTransactions) {
-                redis.ask("UNWATCH");
-            }
+            abandon(redis, collection, hasTransactions);
             return;
         }
         List<List<byte[]>> items = collection.take(reply);
-        if (!items.isEmpty()) {
+        if (collection.hasChanged) {
+            omissions.add(Omissions.Reason.CHANGED, collection.key);
+            abandon(redis, collection, hasTransactions);
+        } else if (!items.isEmpty()) {
             passOn(part(collection, part++, items, millisLeft), fieldsMayExpire);
             isBegun = true;
+        }
+    }
+
+    private void abandon(RedisConnection redis, RedisCollection collection, boolean hasTransactions)
+            throws IOException {
+        if (isBegun) { // An empty first part deletes what was imported of it.
+            parts.accept(new CollectionPart(collection.key, "set", 0, List.of(), null));
+        }
+        next();
+        if (hasTransactions) {
+            redis.ask("UNWATCH");
         }
     }
 

@@ -2,7 +2,9 @@ package dev.varve.transfer.redis;
 
 import dev.varve.client.CollectionPart;
 import dev.varve.client.Entry;
+import dev.varve.redis.StringItem;
 import dev.varve.transfer.Meter;
+import dev.varve.transfer.Parts;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.exporter.Sink;
@@ -18,7 +20,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Writes keys into Redis, by ordinary commands: one for each part of a collection. A collection gets its time to live
- * after its last part, so that it cannot expire between two parts and leave a rest that never does.
+ * after its last part, so that it cannot expire between two parts and leave a rest that never does. The parts of a
+ * long string are treated alike.
  */
 public final class RedisSink implements Sink {
 
@@ -105,6 +108,11 @@ public final class RedisSink implements Sink {
                         new StreamExport(target, collection.key, () -> omissions.add(Reason.PENDING, part.key()));
             }
             collection.stream.add(part.items());
+        } else if (Parts.isOfString(part)) {
+            for (List<byte[]> strings : part.items()) {
+                StringItem item = StringItem.of(strings);
+                target.send(collection.key, "SETRANGE", collection.key.name(), item.offset(), item.bytes());
+            }
         } else if (!part.items().isEmpty()) {
             add(collection, part);
         }

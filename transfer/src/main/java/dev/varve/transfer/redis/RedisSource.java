@@ -7,6 +7,7 @@ import dev.varve.client.CollectionPart;
 import dev.varve.protocol.ItemsJson;
 import dev.varve.protocol.ParameterText;
 import dev.varve.redis.Database;
+import dev.varve.redis.StringItem;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.IoErrors;
@@ -42,7 +43,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Keys come in pages of {@code SCAN}. The types and lengths of a page are asked for together, then values in groups
  * of bounded size, each value in one transaction with the time that its key has left. If the connection breaks, it goes
  * on at the same cursor, which another process of Redis would not understand. {@link RedisCollections} reads the keys
- * that are not strings.
+ * that are not strings, and the long strings.
  *
  * <p>The masters of a cluster are read one after the other, as are several databases. Before and after each scan, the
  * server must show that it has all its keys: see {@link RedisInfo#requireData} and
@@ -54,6 +55,9 @@ public final class RedisSource implements Source {
     private static final int GROUP_BYTES_MAX = 1 << 20;
     private static final int GROUP_KEYS_MAX = 200;
     private static final Duration PAUSE = Duration.ofMillis(250);
+
+    /** If the source is a Varve, it may send a longer string only outside of a transaction. */
+    private static final int TRANSACTION_BYTES_MAX = StoreOptions.defaults().maxValueBytes();
 
     /** In place of the type of a key that the user may not read. */
     private static final String FORBIDDEN = "forbidden";
@@ -404,9 +408,10 @@ public final class RedisSource implements Source {
             lengths.add(redis.receive() instanceof Long length ? length : 0L);
         }
         for (int i = 0; i < keys.size(); i++) {
-            if (types.get(i).equals("string")) {
+            boolean isString = types.get(i).equals(StringItem.TYPE);
+            if (isString && lengths.get(i) <= StringItem.WHOLE_BYTES_MAX) {
                 waiting.add(new Sized(keys.get(i), lengths.get(i)));
-            } else if (ItemsJson.TYPES.contains(types.get(i))) {
+            } else if (isString || ItemsJson.TYPES.contains(types.get(i))) {
                 collections.add(keys.get(i), types.get(i));
             } else {
                 leaveOut(keys.get(i), types.get(i));
@@ -426,7 +431,7 @@ public final class RedisSource implements Source {
         }
     }
 
-    /** Reads the values of the next keys; of a value that no server takes, only the length. */
+    /** Reads the values of the next keys. */
     private void read() throws IOException {
         List<Sized> group = new ArrayList<>();
         long bytes = 0;
@@ -437,25 +442,21 @@ public final class RedisSource implements Source {
             group.add(string);
             bytes += string.bytes();
         }
-        if (group.getFirst().bytes() > StoreOptions.VALUE_BYTES_BOUND) {
-            Sized huge = waiting.removeFirst();
-            items.add(new Item(next++, key(huge.key()), huge.bytes(), 1, 0, () -> new byte[0]));
-            return;
-        }
+        boolean inTransaction = hasTransactions && bytes <= TRANSACTION_BYTES_MAX;
         for (Sized string : group) {
-            if (hasTransactions) {
+            if (inTransaction) {
                 redis.send("MULTI".getBytes(UTF_8));
             }
             redis.send("GET".getBytes(UTF_8), string.key());
             redis.send("PTTL".getBytes(UTF_8), string.key());
-            if (hasTransactions) {
+            if (inTransaction) {
                 redis.send("EXEC".getBytes(UTF_8));
             }
         }
         redis.flush();
         List<List<?>> replies = new ArrayList<>();
         for (int i = 0; i < group.size(); i++) {
-            replies.add(receiveValueAndTime());
+            replies.add(receiveValueAndTime(inTransaction));
         }
         for (int i = 0; i < group.size(); i++) {
             add(
@@ -466,12 +467,12 @@ public final class RedisSource implements Source {
     }
 
     /** Returns the replies to {@code GET} and {@code PTTL} of one key. */
-    private List<?> receiveValueAndTime() throws IOException {
-        if (hasTransactions) {
+    private List<?> receiveValueAndTime(boolean inTransaction) throws IOException {
+        if (inTransaction) {
             checked(redis.receive());
         }
         List<?> both = Arrays.asList(redis.receive(), redis.receive());
-        if (!hasTransactions) {
+        if (!inTransaction) {
             return both;
         }
         Object executed = redis.receive();

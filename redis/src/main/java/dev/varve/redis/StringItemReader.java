@@ -1,0 +1,36 @@
+package dev.varve.redis;
+
+import dev.varve.commands.operations.ChunkedString;
+import java.util.List;
+
+/** Cuts a chunked string into parts of one {@link StringItem}. A gap of any length costs one seek. */
+final class StringItemReader implements PartReader {
+
+    private final ChunkedString string;
+    private int position;
+    private boolean hasNext = true;
+
+    StringItemReader(ChunkedString string) {
+        this.string = string;
+    }
+
+    @Override
+    public boolean hasNext() {
+        return hasNext;
+    }
+
+    @Override
+    public List<List<byte[]>> next() {
+        int length = string.length();
+        int[] firstByte = {Math.max(0, length - 1)};
+        string.scan(position, length, (at, _, _, _) -> {
+            firstByte[0] = at;
+            return false;
+        });
+        int offset = firstByte[0] - firstByte[0] % StringItem.BYTES;
+        StringItem item = new StringItem(offset, string.read(offset, StringItem.sizeAt(offset, length)), length);
+        position = (int) item.end();
+        hasNext = !item.isLast();
+        return item.asPart();
+    }
+}
