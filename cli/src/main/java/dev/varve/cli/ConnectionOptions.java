@@ -133,12 +133,20 @@ public final class ConnectionOptions {
      * @param options apply as far as the command line says nothing else
      */
     public VarveClient connectWithoutPrompt(String urls, ClientOptions options) {
-        return client(urls, options);
+        return client(urls, options, timeout());
     }
 
     /** A client of these URLs, with the command's timeout. */
     public VarveClient connect(String urls, ClientOptions options) {
-        return client(urls, canPrompt() && secret() == null ? options.withSecretPrompt(this::prompt) : options);
+        return connect(urls, options, timeout());
+    }
+
+    /** A client of these URLs, with another timeout. */
+    public VarveClient connect(String urls, ClientOptions options, Duration requestTimeout) {
+        return client(
+                urls,
+                canPrompt() && secret() == null ? options.withSecretPrompt(this::prompt) : options,
+                requestTimeout);
     }
 
     /** Whether somebody can be asked for a secret. */
@@ -157,11 +165,11 @@ public final class ConnectionOptions {
         return typed;
     }
 
-    private VarveClient client(String urls, ClientOptions options) {
+    private VarveClient client(String urls, ClientOptions options, Duration requestTimeout) {
         SSLContext tls = tls();
         ClientOptions all = (tls == null ? options : options.withTls(tls)).withSecret(secret());
         try {
-            return VarveClient.connect(urls, all.withRequestTimeout(timeout()));
+            return VarveClient.connect(urls, all.withRequestTimeout(requestTimeout));
         } catch (IllegalArgumentException e) {
             boolean secret = urls.contains("@");
             throw new Usage("--url: " + e.getMessage()

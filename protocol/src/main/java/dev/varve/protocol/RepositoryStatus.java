@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 
 /**
- * The status of one repository of backups: the body of a report to {@value Routes#BACKUP_STATUS}, and an element of
+ * The status of one repository of backups: the main part of a {@link RepositoryReport}, and an element of
  * {@link BackupOverview}. Its JSON has the members of {@link BackupProgress}, and these:
  *
  * <pre>{@code

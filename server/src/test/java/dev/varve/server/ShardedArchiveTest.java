@@ -2,8 +2,10 @@ package dev.varve.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.shards.ShardView;
 import dev.varve.protocol.BackupLog;
 import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.ShardStatus;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.log.Log;
@@ -12,6 +14,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -22,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** What three nodes with shards do so that a log archive has no gap. */
+/** What nodes with shards do so that a log archive has no gap. */
 @Tag("proof")
 @Timeout(120)
 @Execution(ExecutionMode.SAME_THREAD)
@@ -74,13 +77,7 @@ class ShardedArchiveTest {
 
     @Test
     void aNewShardKeepsItsLogBeforeTheArchiverKnowsOfIt() {
-        for (String node : cluster.nodes()) {
-            ShardedCluster.until(
-                    "the node takes the report",
-                    () -> call(node, "PUT /v1/backup/status", "{\"archive\":\"2020-01-01T00:00:00Z\"}")
-                                    .status()
-                            == 204);
-        }
+        report(1);
 
         int child = cluster.split("m");
 
@@ -88,5 +85,51 @@ class ShardedArchiveTest {
         long first = log.firstIndex();
         log.archives().truncate(log, first + 1);
         assertThat(log.firstIndex()).isEqualTo(first);
+    }
+
+    @Test
+    void retiredShardsStayExactlyUntilTheArchiverHasTheirMergeAlsoAfterARestart() throws IOException {
+        int lower = cluster.split("x");
+        int upper = cluster.split("y");
+        report(1);
+        change("a", "POST /v1/shards/merge?shard=" + lower + "&with=" + upper, "");
+        change("a", "POST /v1/shards/balancer?paused=true&rest=1", "");
+        awaitKept();
+        ShardView retired = Objects.requireNonNull(
+                        cluster.host(cluster.leader(lower)).replica(lower))
+                .shardView();
+        long merge = retired.mergeRevision(
+                Objects.requireNonNull(retired.descriptor().mergedInto()));
+
+        cluster.nodes().forEach(cluster::stop);
+        cluster.startAll();
+        awaitKept();
+
+        report(merge);
+        ShardedCluster.until(
+                "both shards are gone",
+                () -> Stream.of(lower, upper).allMatch(cluster.shards("a").map().catalogue()::isGone));
+    }
+
+    /** The time is far behind, as if a wall clock were wrong. */
+    private void report(long revision) {
+        String body = "{\"archive\":\"2020-01-01T00:00:00Z\",\"archivedRevision\":" + revision + "}";
+        cluster.nodes().forEach(node -> change(node, "PUT /v1/backup/status", body));
+    }
+
+    private void change(String node, String line, String body) {
+        ShardedCluster.until(line + " succeeds", () -> call(node, line, body).status() / 100 == 2);
+    }
+
+    private void awaitKept() {
+        String note = "the archiver of unnamed has not reached the merge";
+        ShardedCluster.until("both shards wait for the archiver", () -> {
+            Answer list = call("a", "GET /v1/shards", "");
+            return list.status() == 200
+                    && ShardStatus.parse(list.text()).retired().stream()
+                                    .filter(shard -> note.equals(shard.note()))
+                                    .count()
+                            == 2;
+        });
     }
 }

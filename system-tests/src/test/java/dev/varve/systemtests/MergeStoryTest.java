@@ -39,7 +39,7 @@ import org.junit.jupiter.api.parallel.Isolated;
 @Isolated
 class MergeStoryTest {
 
-    /** The heap allows 64 replicas. Retired shards count, and the archiver keeps each for a minute. */
+    /** The heap allows 64 replicas. Retired shards count until the archiver has their merge. */
     private static final List<String> JVM = List.of("-Xmx768m", "-Dvarve.balancer.busy-requests=100");
 
     /** The live events have 2.25 MiB. */

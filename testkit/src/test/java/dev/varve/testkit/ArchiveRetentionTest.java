@@ -7,6 +7,7 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.engine.DurableEntries;
+import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.log.ArchiveRetention;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.manifest.ReplayStart;
@@ -111,33 +112,20 @@ class ArchiveRetentionTest {
     }
 
     @Test
-    void aRetiredStoreIsNeededUntilEachRunningArchiverHasPassedItsEnd() {
-        long before = machine.environment().wallMicros();
-        log.archives().reported(before);
-        assertThat(store.state().isNeededByBackups()).isTrue();
-        for (int i = 0; i < 3; i++) {
-            machine.clock().advance(Duration.ofSeconds(30));
-            log.archives().reported(before);
-            log.archives().reported(machine.environment().wallMicros());
-            assertThat(store.state().isNeededByBackups())
-                    .as("one archiver lags")
-                    .isTrue();
-        }
-        for (int i = 0; i < 2; i++) {
-            machine.clock().advance(Duration.ofSeconds(30));
-            log.archives().reported(machine.environment().wallMicros());
-        }
-        assertThat(store.state().isNeededByBackups()).isFalse();
-    }
-
-    @Test
-    void aRetiredStoreIsNeededWhileABackupHoldsIt() throws IOException {
+    void aRetiredStoreIsNeededWhileABackupUsesItsHold() throws IOException {
         machine.files().setCapacityBytes(1L << 32);
         try (Store retired = Store.open(Path.of("/retired"), StoreOptions.defaults(), machine.environment())) {
-            try (var _ = retired.state().hold("backup-1", true)) {
-                assertThat(retired.state().isNeededByBackups()).isTrue();
+            try (HeldFiles held = retired.state().hold("backup-1", true)) {
+                assertThat(retired.state().isHeldByBackup()).isTrue();
+                machine.clock().advance(Duration.ofMinutes(2));
+                assertThat(retired.state().isHeldByBackup())
+                        .as("the backup seems killed")
+                        .isFalse();
+                held.use();
+                machine.clock().advance(Duration.ofSeconds(90));
+                assertThat(retired.state().isHeldByBackup()).isTrue();
             }
-            assertThat(retired.state().isNeededByBackups()).isFalse();
+            assertThat(retired.state().isHeldByBackup()).isFalse();
         }
     }
 }

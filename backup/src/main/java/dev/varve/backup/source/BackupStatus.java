@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param backups the newest backups, oldest first; at most {@link #BACKUPS_MAX}
  * @param damagedObjects how many objects the last {@code verify} found damaged or missing
  * @param drill the last drill; null if none is known. A server keeps the newest one that it was told
+ * @param archivedRevision the archiver needs no more writes up to this revision; null for other commands
  */
 public record BackupStatus(
         @Nullable Instant backup,
@@ -24,12 +25,13 @@ public record BackupStatus(
         List<Span> periods,
         List<Listed> backups,
         int damagedObjects,
-        @Nullable Drill drill) {
+        @Nullable Drill drill,
+        @Nullable Long archivedRevision) {
 
     public static final int PERIODS_MAX = 100;
     public static final int BACKUPS_MAX = 100;
 
-    /** A status without a drill. */
+    /** A status without a drill and an archived revision. */
     public BackupStatus(
             @Nullable Instant backup,
             @Nullable Instant archive,
@@ -37,11 +39,15 @@ public record BackupStatus(
             List<Span> periods,
             List<Listed> backups,
             int damagedObjects) {
-        this(backup, archive, verified, periods, backups, damagedObjects, null);
+        this(backup, archive, verified, periods, backups, damagedObjects, null, null);
     }
 
     public BackupStatus withDrill(@Nullable Drill last) {
-        return new BackupStatus(backup, archive, verified, periods, backups, damagedObjects, last);
+        return new BackupStatus(backup, archive, verified, periods, backups, damagedObjects, last, archivedRevision);
+    }
+
+    public BackupStatus withArchivedRevision(@Nullable Long revision) {
+        return new BackupStatus(backup, archive, verified, periods, backups, damagedObjects, drill, revision);
     }
 
     /**

@@ -225,14 +225,10 @@ public final class BackupRun {
                 .flatMap(attempt -> attempt)
                 .filter(attempt -> accepted || attempt.error() != null)
                 .toList();
-        reporting.attempt(
-                () -> {
-                    if (last != null && accepted) {
-                        StatusReport.send(checked ? status(last) : last.status(), nodes);
-                    }
-                    StatusReport.sendAttempts(attempts, nodes);
-                },
-                () -> false);
+        BackupStatus status = last != null && accepted
+                ? (checked ? status(last) : last.status()).withArchivedRevision(archivedRevision(last))
+                : null;
+        reporting.attempt(() -> StatusReport.send(status, attempts, nodes), () -> false);
         return Collections.min(List.of(schedule.interval(), REPOSITORY_CHECKS));
     }
 
@@ -302,7 +298,14 @@ public final class BackupRun {
                 periods,
                 status.backups(),
                 status.damagedObjects(),
-                status.drill());
+                status.drill(),
+                null);
+    }
+
+    /** Is also reported while the repository fails, so that the nodes keep the retired shards that it lacks. */
+    private @Nullable Long archivedRevision(Survey last) {
+        Opened open = opened;
+        return open == null || Survey.GONE.equals(last) ? null : open.archiver().settledRevision();
     }
 
     private @Nullable TimelineEnd position() {

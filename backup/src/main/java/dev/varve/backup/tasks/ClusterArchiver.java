@@ -23,6 +23,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -246,6 +247,16 @@ final class ClusterArchiver {
                 Times.later(
                         Times.ofMicros(settled + ofRoot.offsetMicros()),
                         ofRoot.timeline().time()));
+    }
+
+    /** Returns the revision that all timelines have settled, except the retired ones; null if there is none. */
+    synchronized @Nullable Long settledRevision() {
+        return groups.values().stream()
+                .filter(group -> !group.isRetired())
+                .flatMap(group -> Stream.ofNullable(group.position()))
+                .map(TimelineEnd::settledRevision)
+                .min(Comparator.naturalOrder())
+                .orElse(null);
     }
 
     private long writtenRevision() {

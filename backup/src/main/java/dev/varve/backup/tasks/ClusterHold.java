@@ -6,6 +6,7 @@ import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Description;
 import dev.varve.backup.source.Hold;
 import dev.varve.backup.source.HoldEndedException;
+import dev.varve.backup.source.UnavailableException;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Merge;
 import dev.varve.storage.KeyRange;
@@ -245,15 +246,19 @@ final class ClusterHold implements AutoCloseable {
         }
     }
 
-    /** A hold that has ended fails when it is read. */
+    /** A hold that has ended fails when it is read. A node that hangs must not delay the holds on other nodes. */
     private void renew() {
+        Set<String> silent = new HashSet<>();
         for (Part part : open) {
             try {
-                if (!renewer.isStopping()) {
+                if (!renewer.isStopping() && !silent.contains(part.address())) {
                     part.hold().renew();
                 }
-            } catch (IOException e) {
-                // The next minute has another attempt.
+            } catch (IOException e) { // The next minute has another attempt.
+                if (e instanceof UnavailableException failure
+                        && failure.reason() == UnavailableException.Reason.SILENT) {
+                    silent.add(part.address());
+                }
             }
         }
     }

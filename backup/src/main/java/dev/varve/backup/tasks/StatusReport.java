@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Tells the nodes how far backups have come. */
 public final class StatusReport {
@@ -40,7 +41,8 @@ public final class StatusReport {
                                 restorable.spoiled().contains(backup.name())))
                         .toList(),
                 restorable.damaged().size(),
-                Drill.last(catalog.repository()));
+                Drill.last(catalog.repository()),
+                null);
     }
 
     private static <T> Stream<T> last(List<T> list, int count) {
@@ -56,14 +58,18 @@ public final class StatusReport {
         toAll(sources, source -> source.report(status), (_, _) -> {});
     }
 
-    /** Like the other method. With shards it reaches all members, whose followers then keep their logs. */
-    static void send(BackupStatus status, Nodes nodes) throws IOException {
-        toAll(nodes.listeners(), source -> source.report(status), nodes::failed);
-    }
-
-    /** Like {@link #send}, for the outcomes of tasks. */
-    static void sendAttempts(List<Attempt> attempts, Nodes nodes) throws IOException {
-        toAll(nodes.listeners(), source -> source.reportAttempts(attempts), nodes::failed);
+    /**
+     * Like the other method, with the outcomes of tasks. With shards it reaches all members, whose followers then keep
+     * their logs. A node that hangs costs one timeout.
+     */
+    static void send(@Nullable BackupStatus status, List<Attempt> attempts, Nodes nodes) throws IOException {
+        Report both = source -> {
+            if (status != null) {
+                source.report(status);
+            }
+            source.reportAttempts(attempts);
+        };
+        toAll(nodes.listeners(), both, nodes::failed);
     }
 
     private interface Report {

@@ -382,6 +382,29 @@ class MergedShardsTest {
         assertThat(open().backupNames()).hasSize(1);
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"put shards/1/log/.*", "put shards/2/log/.*", ".*"})
+    void aRunReportsTheRevisionOfAMergeOnlyWhenItHasBothEnds(String call) throws IOException {
+        boolean[] fails = {false};
+        BackupRun run = run(new WatchedRepository(repository, clock).watchedBy(made -> {
+            if (fails[0] && made.matches(call)) {
+                throw new IOException("The bucket is away.");
+            }
+        }));
+        long merge = cluster.merge(1, 2);
+        fails[0] = true;
+        for (int i = 0; i < 5; i++) {
+            step(run);
+            assertThat(requireNonNull(first().status).archivedRevision()).isLessThan(merge);
+        }
+
+        fails[0] = false;
+        step(run);
+        step(run);
+        assertThat(requireNonNull(first().status).archivedRevision()).isGreaterThanOrEqualTo(merge);
+        assertRestores(merge);
+    }
+
     @Test
     void aLostEndOrLinkIsReportedAndNoRestoreMixesBothSidesOfTheMerge() throws IOException {
         BackupRun run = run();

@@ -36,8 +36,14 @@ final class NodeRequests implements AutoCloseable {
     /** Short, since Ctrl-C waits for a bulk read. After a timeout the download continues with a new request. */
     private static final Duration FILE_TIMEOUT = Duration.ofSeconds(5);
 
+    /** The timeout of {@link #brief} requests is this part of the command's timeout, but not below the minimum. */
+    private static final int BRIEF_PARTS = 6;
+
+    private static final Duration BRIEF_TIMEOUT_MIN = Duration.ofSeconds(10);
+
     private final ConnectionOptions connection;
     private final String url;
+    private final Duration timeout;
     private final BulkRequests bulk;
 
     @GuardedBy("this")
@@ -48,11 +54,29 @@ final class NodeRequests implements AutoCloseable {
     private @Nullable String secret;
 
     NodeRequests(ConnectionOptions connection, String url) {
+        this(connection, url, connection.timeout());
+    }
+
+    private NodeRequests(ConnectionOptions connection, String url, Duration timeout) {
         this.connection = connection;
+        this.timeout = timeout;
         this.url = url;
         this.bulk = new BulkRequests(url, connection.tls());
         this.secret = connection.secret();
-        this.client = connection.connect(url, ONCE);
+        this.client = connection.connect(url, ONCE, timeout);
+    }
+
+    /**
+     * Returns requests to the same node that give up sooner. The other nodes keep their logs for an archiver only for a
+     * minute, so a node that hangs must not hold it up that long. The caller closes the result.
+     */
+    NodeRequests brief() {
+        Duration part = Collections.max(List.of(timeout.dividedBy(BRIEF_PARTS), BRIEF_TIMEOUT_MIN));
+        return new NodeRequests(connection, url, Collections.min(List.of(timeout, part)));
+    }
+
+    Duration timeout() {
+        return timeout;
     }
 
     String url() {
@@ -82,13 +106,13 @@ final class NodeRequests implements AutoCloseable {
 
     /** Requests a file. */
     InputStream readFile(String target, boolean large) throws IOException {
-        return download(target, large, Collections.min(List.of(connection.timeout(), FILE_TIMEOUT)));
+        return download(target, large, Collections.min(List.of(timeout, FILE_TIMEOUT)));
     }
 
     /** Requests entries. Damaged entries count as gone: no later request gets them, but a new backup passes them. */
     InputStream readLog(String target, boolean large) throws IOException {
         try {
-            return download(target, large, connection.timeout());
+            return download(target, large, timeout);
         } catch (UnavailableException e) {
             if (e.getCause() instanceof RefusedException refusal && is(refusal, ErrorCode.CORRUPTION)) {
                 throw new LogGoneException(url + ": " + refusal.getMessage());
@@ -118,7 +142,7 @@ final class NodeRequests implements AutoCloseable {
                 return false;
             }
             VarveClient before = client;
-            client = connection.connect(url, ONCE);
+            client = connection.connect(url, ONCE, timeout);
             secret = present;
             before.close();
             return true;

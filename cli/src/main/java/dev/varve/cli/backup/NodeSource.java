@@ -20,6 +20,7 @@ import dev.varve.protocol.BackupProgress;
 import dev.varve.protocol.ClusterStatus;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.QueryParameters;
+import dev.varve.protocol.RepositoryReport;
 import dev.varve.protocol.RepositoryStatus;
 import dev.varve.protocol.Routes;
 import dev.varve.storage.StoreException;
@@ -59,6 +60,10 @@ public final class NodeSource implements BackupSource {
     private static final long LARGE_BYTES = 1 << 20;
 
     private final NodeRequests node;
+
+    /** For the log, the members, reports and renewals, which wait for no flush. */
+    private final NodeRequests brief;
+
     private final String holdTarget;
     private final String logTimeout;
 
@@ -77,13 +82,13 @@ public final class NodeSource implements BackupSource {
     /** The attempts that the node was told last. */
     private volatile List<Attempt> told = List.of();
 
-    private NodeSource(
-            NodeRequests node, Duration timeout, boolean stale, long bytesPerSecond, @Nullable RepositoryLabel label) {
+    private NodeSource(NodeRequests node, boolean stale, long bytesPerSecond, @Nullable RepositoryLabel label) {
         this.label = label;
         this.node = node;
+        this.brief = node.brief();
         // The node gives up before this command does, and so can say why.
-        Duration ofNode =
-                Duration.ofMillis(Math.clamp(timeout.toMillis() * 3 / 4, 1, ParameterText.TIMEOUT_MAX.toMillis()));
+        Duration ofNode = Duration.ofMillis(
+                Math.clamp(node.timeout().toMillis() * 3 / 4, 1, ParameterText.TIMEOUT_MAX.toMillis()));
         this.holdTarget = Routes.BACKUP_HOLDS + "?" + QueryParameters.STALE + "=" + stale + "&"
                 + QueryParameters.BYTES_PER_SECOND + "=" + bytesPerSecond + timeout(ofNode);
         this.logTimeout = timeout(Collections.min(List.of(ofNode, LOG_TIMEOUT)));
@@ -92,6 +97,7 @@ public final class NodeSource implements BackupSource {
     private NodeSource(NodeRequests node, NodeSource like) {
         this.label = like.label;
         this.node = node;
+        this.brief = node.brief();
         this.holdTarget = like.holdTarget;
         this.logTimeout = like.logTimeout;
     }
@@ -124,12 +130,8 @@ public final class NodeSource implements BackupSource {
         }
         return urls.stream()
                 .distinct()
-                .<BackupSource>map(url -> new NodeSource(
-                        new NodeRequests(connection, url.toString()),
-                        connection.timeout(),
-                        stale,
-                        bytesPerSecond,
-                        label))
+                .<BackupSource>map(url ->
+                        new NodeSource(new NodeRequests(connection, url.toString()), stale, bytesPerSecond, label))
                 .toList();
     }
 
@@ -168,7 +170,7 @@ public final class NodeSource implements BackupSource {
 
     @Override
     public List<BackupSource> members() throws IOException {
-        ClusterStatus status = node.send(client -> ClusterStatus.parse(
+        ClusterStatus status = brief.send(client -> ClusterStatus.parse(
                 client.document("GET", Routes.CLUSTER, null, null).text()));
         List<BackupSource> found = new ArrayList<>();
         for (ClusterStatus.Member member : status.members()) {
@@ -206,6 +208,7 @@ public final class NodeSource implements BackupSource {
                     .toList();
             return new NodeHold(
                     node,
+                    brief,
                     target(answer),
                     manifest(answer),
                     files,
@@ -268,7 +271,7 @@ public final class NodeSource implements BackupSource {
     private LogAnswer log(int shard, long afterIndex, String option) throws IOException {
         String target = Routes.BACKUP_LOG + "?" + QueryParameters.FROM + "=" + afterIndex + logTimeout;
         boolean large = hasMoreLog.remove(shard);
-        InputStream body = send(shard, group -> node.readLog(target + group + (group.isEmpty() ? "" : option), large));
+        InputStream body = send(shard, group -> brief.readLog(target + group + (group.isEmpty() ? "" : option), large));
         try (body) {
             LogAnswer answer = answer(new BackupLog.Reader(body));
             if (!answer.complete()) {
@@ -335,7 +338,8 @@ public final class NodeSource implements BackupSource {
                                 label.interval(),
                                 List.of(),
                                 archives ? List.of(Attempt.Task.ARCHIVE.label()) : List.of(),
-                                drill));
+                                drill),
+                status.archivedRevision());
     }
 
     /** A success is sent only once, so that it does not end the failure of another command again and again. */
@@ -352,24 +356,26 @@ public final class NodeSource implements BackupSource {
                         failures.stream().noneMatch(failure -> failure.task().equals(task)))
                 .toList();
         if (label != null && !(failures.isEmpty() && attempts.equals(told))) {
-            put(new RepositoryStatus(label.place(), BackupProgress.NONE, null, failures, succeeded, null));
+            put(new RepositoryStatus(label.place(), BackupProgress.NONE, null, failures, succeeded, null), null);
             told = attempts;
         }
     }
 
-    private void put(RepositoryStatus report) throws IOException {
-        String json = report.toJson();
-        node.send(client -> client.document("PUT", Routes.BACKUP_STATUS, null, json));
+    private void put(RepositoryStatus status, @Nullable Long archivedRevision) throws IOException {
+        String json = new RepositoryReport(status, archivedRevision).toJson();
+        brief.send(client -> client.document("PUT", Routes.BACKUP_STATUS, null, json));
     }
 
     @Override
     public void close() {
         members.values().forEach(NodeSource::close);
+        brief.close();
         node.close();
     }
 
     private record NodeHold(
             NodeRequests node,
+            NodeRequests brief,
             String target,
             ManifestState state,
             List<BackupFile> files,
@@ -381,7 +387,7 @@ public final class NodeSource implements BackupSource {
 
         @Override
         public void renew() throws IOException {
-            node.send(client -> client.document("PUT", target, null, null));
+            brief.send(client -> client.document("PUT", target, null, null));
         }
 
         @Override

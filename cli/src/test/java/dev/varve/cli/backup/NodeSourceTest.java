@@ -28,6 +28,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.Comparator;
@@ -194,5 +195,15 @@ class NodeSourceTest {
                 .isInstanceOf(Usage.class)
                 .hasMessageContaining("--bytes-per-second");
         assertThatThrownBy(() -> source(Map.of("VARVE_URL", "ftp://127.0.0.1"))).isInstanceOf(Usage.class);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"3s, 3", "30s, 10", "60s, 10", "5m, 50"})
+    void briefRequestsGetAPartOfTheTimeout(String timeout, int seconds) {
+        ConnectionOptions connection = new ConnectionOptions(Map.of("VARVE_TIMEOUT", timeout));
+        try (NodeRequests node = new NodeRequests(connection, "http://unused.invalid");
+                NodeRequests brief = node.brief()) {
+            assertThat(brief.timeout()).isEqualTo(Duration.ofSeconds(seconds));
+        }
     }
 }

@@ -6,7 +6,7 @@ import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.ProblemException;
 import dev.varve.protocol.QueryParameters;
-import dev.varve.protocol.RepositoryStatus;
+import dev.varve.protocol.RepositoryReport;
 import dev.varve.protocol.Routes;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.server.net.Refusals;
@@ -183,7 +183,7 @@ final class BackupEndpoints {
     }
 
     private static void report(HttpConnection connection, Request request, byte[] body) {
-        backups(connection).report(request.caller(), RepositoryStatus.parseBody(body));
+        backups(connection).report(request.caller(), RepositoryReport.parseBody(body));
         connection.noContent(request);
     }
 

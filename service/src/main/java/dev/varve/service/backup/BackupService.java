@@ -9,6 +9,7 @@ import dev.varve.protocol.BackupHold;
 import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.BackupProgress;
 import dev.varve.protocol.NodeReports.Missing;
+import dev.varve.protocol.RepositoryReport;
 import dev.varve.protocol.RepositoryStatus;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.node.Replica;
@@ -24,8 +25,8 @@ import dev.varve.service.ServiceException.Kind;
 import dev.varve.service.admin.Questions;
 import dev.varve.service.journal.Journal;
 import dev.varve.sharding.Shards;
+import dev.varve.sharding.jobs.Archivers;
 import dev.varve.storage.io.Environment;
-import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -50,6 +51,7 @@ public final class BackupService {
     private final BackupRate rate;
 
     private final Journal journal;
+    private final Archivers archivers;
 
     /** When an archiver has last reported to this node; null if none has. */
     private volatile @Nullable Long archivedNanos;
@@ -63,9 +65,14 @@ public final class BackupService {
         this.environment = environment;
         this.rate = new BackupRate(environment.ticker());
 
+        this.archivers = new Archivers(environment.ticker()::nanos);
         served.addListener(rate);
         ShardHost host = served.shards();
         if (host != null) {
+            overview().repositories().stream()
+                    .filter(status -> status.progress().archive() != null)
+                    .forEach(status -> archivers.expect(place(status)));
+            host.attach(archivers);
             host.listen(new NewShards());
         }
     }
@@ -78,7 +85,6 @@ public final class BackupService {
             Long last = archivedNanos;
             if (replica.shard() != 0 && last != null && environment.ticker().nanos() - last < ARCHIVER_NANOS) {
                 replica.store().state().log().archives().expect();
-                replica.store().state().log().archives().reported(0);
             }
         }
 
@@ -213,19 +219,30 @@ public final class BackupService {
     }
 
     /** Keeps what a command reports about its repository. */
-    public void report(Caller caller, RepositoryStatus report) {
+    public void report(Caller caller, RepositoryReport report) {
         caller.require(Permission.BACKUP);
-        journal.repositories().report(caller.name(), report);
+        journal.repositories().report(caller.name(), report.status());
+        Long revision = report.archivedRevision();
+        if (revision != null) {
+            archivers.reported(caller.name(), place(report.status()), revision);
+        }
+        if (report.status().progress().archive() != null) {
+            keepLogsOfFollowers();
+        }
+    }
+
+    private static String place(RepositoryStatus status) {
+        RepositoryStatus.Place place = status.repository();
+        return place == null ? BackupOverview.UNNAMED : place.host() + ":" + place.location();
+    }
+
+    private void keepLogsOfFollowers() {
         ClusterView view = served.view();
-        if (report.progress().archive() != null && !view.node().equals(view.leader())) {
+        if (!view.node().equals(view.leader())) {
             served.replica().store().state().log().archives().expect();
         }
         ShardHost host = served.shards();
-        Instant until = report.progress().archive();
-        if (until != null && host != null) {
-            long untilMicros = TimeUnit.SECONDS.toMicros(until.getEpochSecond());
-            host.replicas()
-                    .forEach(replica -> replica.store().state().log().archives().reported(untilMicros));
+        if (host != null) {
             archivedNanos = environment.ticker().nanos();
             host.replicas().stream()
                     .filter(replica -> replica.leadingTerm() == 0)

@@ -10,6 +10,7 @@ import dev.varve.storage.StoreException.Kind;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** The part of {@link OrderHandler} for merges and retired shards. Its methods may wait for the disk. */
 final class MergeOrderHandler {
@@ -41,12 +42,22 @@ final class MergeOrderHandler {
         return new BodyWriter(Long.BYTES).i64(revision).bytes();
     }
 
-    /** @param leader is asked only if the order is for the leader */
-    static CompletableFuture<byte[]> release(Order.Release order, ShardReplica replica, Supplier<MergeOrders> leader) {
-        if (!replica.shardView().descriptor().isRetired()) {
+    /**
+     * @param archivers null on a node that serves no clients
+     * @param leader is asked only if the order is for the leader
+     */
+    static CompletableFuture<byte[]> release(
+            Order.Release order, ShardReplica replica, @Nullable Archivers archivers, Supplier<MergeOrders> leader) {
+        Merge merge = replica.shardView().descriptor().mergedInto();
+        if (merge == null) {
             throw needed("one of its replicas has not applied the merge");
-        } else if (replica.store().state().isNeededByBackups()) {
-            throw needed("a backup or an archiver still needs it");
+        }
+        String repository =
+                archivers == null ? null : archivers.lacking(replica.shardView().mergeRevision(merge));
+        if (repository != null) {
+            throw needed("the archiver of " + repository + " has not reached the merge");
+        } else if (replica.store().state().isHeldByBackup()) {
+            throw needed("a backup still reads it");
         } else if (!order.leads()) {
             return CompletableFuture.completedFuture(NOTHING);
         }

@@ -61,7 +61,10 @@ final class OrderHandler {
                 MergeOrderHandler.finish(finish, leader(shard).merges());
             case Order.Release release ->
                 MergeOrderHandler.release(
-                        release, replica(shard), () -> leader(shard).merges());
+                        release,
+                        replica(shard),
+                        host.attached(Archivers.class),
+                        () -> leader(shard).merges());
             case Order.Transfer transfer ->
                 ended(done ->
                         done.accept(replica(shard).transferLeadership(transfer.to(), "the balancer asked for it")));

@@ -344,7 +344,7 @@ class MergeJobsTest {
                 () -> cluster.admin("a").list().join().retired().stream()
                         .map(ShardList.Retired::waiting)
                         .toList()
-                        .equals(List.of("a backup or an archiver still needs it")));
+                        .equals(List.of("a backup still reads it")));
         held.close();
         verifyAfterDeletion();
     }

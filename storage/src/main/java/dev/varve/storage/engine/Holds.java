@@ -23,6 +23,9 @@ final class Holds implements AutoCloseable {
 
     private static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(5);
 
+    /** A running backup uses each of its holds at least once a minute. */
+    private static final long RUNNING_NANOS = TimeUnit.MINUTES.toNanos(2);
+
     /** For so long after a backup, a further backup finds the same cold files. */
     private static final long AFTER_BACKUP_NANOS = TimeUnit.MINUTES.toNanos(10);
 
@@ -86,9 +89,10 @@ final class Holds implements AutoCloseable {
         return !holds.isEmpty() || (backup != null && ticker.nanos() - backup < AFTER_BACKUP_NANOS);
     }
 
-    /** True if a backup has a hold. */
-    boolean hasBackup() {
-        return holds.values().stream().anyMatch(hold -> hold.forBackup && !hold.files.hasEnded());
+    /** True if a backup has a hold, and still uses it. A killed backup leaves its holds behind. */
+    boolean hasRunningBackup() {
+        return holds.values().stream()
+                .anyMatch(hold -> hold.forBackup && !hold.files.hasEnded() && hold.files.idleNanos() < RUNNING_NANOS);
     }
 
     private boolean lacksRoom() {

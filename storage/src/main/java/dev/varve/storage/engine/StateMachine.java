@@ -679,12 +679,9 @@ public final class StateMachine implements Closeable {
         return holds.add(name, fresh, () -> copies.hold(name, fresh));
     }
 
-    /**
-     * Returns whether the store of a retired shard must stay: a backup holds its files, or a running archiver may lack
-     * the end of its log. Must not be called before the shard has retired. Never blocks.
-     */
-    public boolean isNeededByBackups() {
-        return log.archives().isAwaited(environment().wallMicros()) || holds.hasBackup();
+    /** Returns whether a running backup holds the files of this store. Never blocks. */
+    public boolean isHeldByBackup() {
+        return holds.hasRunningBackup();
     }
 
     /** Returns a reader of the entries that are applied and fsynced now. May fsync the log. */

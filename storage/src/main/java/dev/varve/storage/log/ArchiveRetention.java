@@ -64,12 +64,6 @@ public final class ArchiveRetention {
     /** Raft has dropped the entries before this index, but the log may still have them; 0 if it has not. */
     private long droppedIndex;
 
-    /** The wall-clock time of the first call of {@link #isAwaited}; the largest number before that. */
-    private long retiredMicros = Long.MAX_VALUE;
-
-    /** When an archiver last reported an archive that ends before that time; null if none has. */
-    private @Nullable Long lackingNanos;
-
     ArchiveRetention(Ticker ticker) {
         this.ticker = ticker;
     }
@@ -108,24 +102,6 @@ public final class ArchiveRetention {
     /** Records that an archiver reads from the leader. It will ask this node after an election. */
     public synchronized void expect() {
         expectedNanos = ticker.nanos();
-    }
-
-    /** Records the report of a running archiver, which has the writes of all shards before a wall-clock time. */
-    public synchronized void reported(long untilMicros) {
-        if (untilMicros <= retiredMicros) {
-            lackingNanos = ticker.nanos();
-        }
-    }
-
-    /**
-     * Returns whether a running archiver may lack the end of this log, which gets no more writes. Every node gets the
-     * reports, so the answer does not depend on which replica an archiver has asked.
-     *
-     * @param wallMicros the present time
-     */
-    public synchronized boolean isAwaited(long wallMicros) {
-        retiredMicros = Math.min(retiredMicros, wallMicros);
-        return lackingNanos != null && ticker.nanos() - lackingNanos < RECENT_NANOS;
     }
 
     /** Keeps no entry before an index for archivers, since the log is damaged there. */

@@ -35,7 +35,7 @@ final class ShardChaos implements AutoCloseable {
     private static final int CLIENTS = 8;
 
     /** A run that has done too little with its shards goes on for so long at most. */
-    private static final long OVERTIME_NANOS = TimeUnit.MINUTES.toNanos(5);
+    private static final long OVERTIME_NANOS = TimeUnit.MINUTES.toNanos(3);
 
     /** A run with fewer spanning writes, reads, transfers or lines of watches has shown too little. */
     private static final int LEAST = 20;

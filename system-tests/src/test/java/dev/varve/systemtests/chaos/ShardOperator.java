@@ -42,7 +42,7 @@ final class ShardOperator implements Runnable {
     /** With the retired ones. Three nodes must have room for all replicas. */
     private static final int SHARDS_MAX = 10;
 
-    /** Retired shards stay for about a minute, because of the archive. No merge begins while there are more. */
+    /** Retired shards wait for backups and the archive. No merge begins while there are more of them. */
     private static final int RETIRED_MAX = 2;
 
     private static final long MERGE_NANOS = TimeUnit.SECONDS.toNanos(15);
@@ -176,7 +176,7 @@ final class ShardOperator implements Runnable {
         if (drained != null) {
             stopDrain(drained, now > drainStopNanos);
             nextDrainNanos = now + random.nextLong(DRAIN_NANOS_MAX / 2, DRAIN_NANOS_MAX);
-        } else if (now > nextDrainNanos && !isCalm() && !awaitsDeletions(status)) {
+        } else if (now > nextDrainNanos && !isCalm()) {
             uncounted = any(status.nodes().stream()
                             .filter(node -> !isEmpty(node))
                             .toList())
@@ -186,11 +186,6 @@ final class ShardOperator implements Runnable {
             nextDrainNanos = now + SPLIT_NANOS_MIN; // The next node that is asked may not know of this drain yet.
             ask("PUT", "/v1/shards/drained?id=" + uncounted);
         }
-    }
-
-    /** A retired shard that gets a new replica stays a further minute, and keeps the places that splits need. */
-    private boolean awaitsDeletions(ShardStatus status) {
-        return drains.get() > 0 && status.retired().size() > RETIRED_MAX;
     }
 
     private static ShardStatus.@Nullable Node drained(ShardStatus status) {
