@@ -9,8 +9,10 @@ import dev.varve.cli.OutputOptions;
 import dev.varve.cli.Printable;
 import dev.varve.cli.Usage;
 import dev.varve.client.VarveClient;
+import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardRecovery;
 import dev.varve.protocol.ShardRestore;
+import dev.varve.protocol.ShardStatus;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
 import java.util.Set;
@@ -92,12 +94,14 @@ final class RecoverCommand implements Callable<Integer> {
 
     private int recoverAll() throws IOException {
         try (VarveClient client = connection.connect()) {
-            RecoverAll groups = new RecoverAll(new ShardClient(client, console, connection.timeout()), console);
+            ShardClient shards = new ShardClient(client, console, connection.timeout());
+            RecoverAll groups = new RecoverAll(shards, console);
             groups.plan();
             Set<Integer> planned = groups.planned();
             String names = planned.stream().map(RecoverCommand::name).collect(Collectors.joining(", "));
             if (!planned.isEmpty()) {
                 warn(planned.contains(0), planned.stream().anyMatch(id -> id != 0), "these shards");
+                warnOfMerges(planned, shards.status());
             }
             if (dryRun) {
                 print(
@@ -131,6 +135,9 @@ final class RecoverCommand implements Callable<Integer> {
             ShardClient shards = new ShardClient(client, console, connection.timeout());
             recovery = check(shards, id, node);
             warn(recovery);
+            if (id != 0) {
+                warnOfMerges(Set.of(id), shards.status());
+            }
             if (!dryRun) {
                 confirm(name(id));
                 console.say("Recovering " + name(id) + "...");
@@ -211,6 +218,19 @@ final class RecoverCommand implements Callable<Integer> {
         }
         console.say("Warning: this cannot be undone. All other replicas of " + name
                 + " are deleted, also if their nodes come back.");
+    }
+
+    /** Only the lost replicas of a target and those of its source know whether a logged merge was given up. */
+    private void warnOfMerges(Set<Integer> recovered, ShardStatus status) {
+        for (ShardJob job : status.jobs()) {
+            Integer partner = job.partner();
+            ShardStatus.Shard source = partner == null ? null : status.shard(partner);
+            if (job.isRunning() && recovered.contains(job.shard()) && source != null && source.leader() == null) {
+                console.say("Warning: this can complete the merge of shard " + job.shard() + " with shard " + partner
+                        + ", which has no leader. Later writes of shard " + partner + " are then lost too, even if its"
+                        + " nodes come back. If you can, start these nodes first.");
+            }
+        }
     }
 
     private void confirm(String name) throws IOException {

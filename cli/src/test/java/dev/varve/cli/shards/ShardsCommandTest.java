@@ -290,7 +290,24 @@ class ShardsCommandTest {
     }
 
     @Test
+    void theRecoveryOfATargetWarnsIfItsSourceHasNoLeader() {
+        List<ShardJob> jobs = List.of(merge("write", null, null));
+        String warning = "Later writes of shard 1 are then lost too";
+        loseMajorities(jobs, List.of(1, 2), id -> id != 2);
+        assertThat(shell.run("shards", "recover", "2", "--from=c", "--dry-run")).isZero();
+        assertThat(shell.err()).contains(warning);
+        assertThat(shell.run("shards", "recover", "--all", "--dry-run")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains(warning);
+
+        lists.clear();
+        lists.add(status(jobs, shard(1, null, "m", "d:leader"), shard(2, "m", null, "c:behind")));
+        assertThat(shell.run("shards", "recover", "2", "--from=c", "--dry-run")).isZero();
+        assertThat(shell.err()).doesNotContain(warning);
+    }
+
+    @Test
     void aRecoverySaysWhatCanBeLostAndAsks() {
+        lists.add(status(List.of(), shard(2, null, null, "c:behind")));
         Instant last = Instant.parse("2026-12-30T03:12:07.250Z");
         changeAnswer = new ShardRecovery(2, "c", 1, last, List.of("a", "b"), false).toJson();
         assertThat(shell.run("shards", "recover", "2")).isEqualTo(ExitCode.USAGE);
