@@ -10,6 +10,7 @@ import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupFile;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.format.Description;
 import dev.varve.backup.format.EntryMark;
 import dev.varve.backup.format.Piece;
 import dev.varve.backup.format.PieceName;
@@ -80,13 +81,16 @@ public final class Verification {
     private OpenRepository repository;
 
     /** The links that the splits in the archives call for, by the ids of their shards. */
-    private final Map<Integer, Set<Backup>> links = new TreeMap<>();
+    private final Map<Integer, List<Description>> links = new TreeMap<>();
 
     /** Likewise the ends that the merges call for. */
     private final Map<Integer, Set<ShardEnd>> ends = new TreeMap<>();
 
     /** By whole names. */
     private final Map<String, DamagedObjectException> damage = new TreeMap<>();
+
+    /** Writes each lost link or end again, by its whole name. */
+    private final Map<String, Job.Work> repairs = new TreeMap<>();
 
     private final List<Integer> groups = new ArrayList<>();
 
@@ -102,11 +106,12 @@ public final class Verification {
         this.progress = progress;
     }
 
-    /** Verifies a repository. Tries to record the damage in it, or the time if it passes. */
+    /** Verifies a repository. Tries to recreate lost links and ends, and to record the damage or the success. */
     public static Result verify(OpenRepository repository, ProgressListener progress) throws IOException {
         Verification verification = new Verification(repository, progress);
         Result result = verification.verify();
         repository.requireExists(); // In an emptied place, every object looks as if it had been pruned.
+        verification.repair();
         // A gap in the log has a pattern for a name, and not every repository allows a '*' in the name of a mark.
         Set<String> damaged = result.damage().stream()
                 .map(damage -> damage.path().replace("*", DamageRecord.ANY))
@@ -241,8 +246,8 @@ public final class Verification {
                 read(piece.name().object(), piece.sizeBytes(), () -> {
                     Piece contents = repository.piece(piece.name());
                     contents.links(repository.shard())
-                            .forEach((child, link) -> links.computeIfAbsent(child, _ -> new HashSet<>())
-                                    .add(link.backup()));
+                            .forEach((child, link) -> links.computeIfAbsent(child, _ -> new ArrayList<>())
+                                    .add(link));
                     ShardEnd end = contents.end(repository.shard());
                     if (end != null) {
                         ends.computeIfAbsent(repository.shard(), _ -> new HashSet<>())
@@ -346,19 +351,43 @@ public final class Verification {
             }
             Stream.ofNullable(catalog.incomplete().get(backup.name())).forEach(this::add);
             links.forEach((child, called) -> called.stream()
-                    .filter(link -> link.incarnation() == backup.incarnation()
+                    .filter(link -> link.backup().incarnation() == backup.incarnation()
                             && !backup.shards().containsKey(child)
-                            && firstRevision(catalog, backup, link.parent()) < link.revision())
-                    .map(Backup::name)
-                    .filter(link -> !listed.getOrDefault(child, List.of()).contains(link))
-                    .forEach(link ->
-                            add(DamagedObjectException.missing(link.object()).in(child))));
+                            && firstRevision(catalog, backup, link.backup().parent())
+                                    < link.backup().revision())
+                    .filter(link -> isLost(link.backup().name(), child, listed.getOrDefault(child, List.of())))
+                    .forEach(link -> addRepairable(child, link.backup().name().object(), link::writeTo)));
             ends.forEach((shard, called) -> called.stream()
                     .filter(end -> end.incarnation() == backup.incarnation()
                             && firstRevision(catalog, backup, shard) != Long.MAX_VALUE)
                     .filter(end -> !listedEnds.getOrDefault(shard, List.of()).contains(end))
-                    .forEach(end ->
-                            add(DamagedObjectException.missing(end.object()).in(shard))));
+                    .forEach(end -> addRepairable(shard, end.object(), _ -> {})));
+        }
+    }
+
+    private boolean isLost(BackupName link, int shard, List<BackupName> listed) {
+        return !listed.contains(link) || damage.containsKey(ShardFolder.path(shard, link.object()));
+    }
+
+    private void addRepairable(int shard, String object, Repository.Contents contents) {
+        DamagedObjectException finding = DamagedObjectException.missing(object).in(shard);
+        add(finding);
+        repairs.put(finding.path(), () -> root.shard(shard).write(object, contents));
+    }
+
+    /** No backup brings a link or an end back, but both follow from the archived log. */
+    private void repair() throws IOException {
+        for (Map.Entry<String, Job.Work> repair : repairs.entrySet()) {
+            String path = repair.getKey();
+            try {
+                repair.getValue().run();
+                progress.note("Recreated " + path + " from the log archive. It counts as damaged until the next"
+                        + " 'varve backup verify'.");
+            } catch (IOException e) {
+                Pause.checkInterrupt();
+                progress.note("Cannot recreate " + path + ": " + TaskContext.sentence(e)
+                        + " Verify again with the right to write to the repository.");
+            }
         }
     }
 

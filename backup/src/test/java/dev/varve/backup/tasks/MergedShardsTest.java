@@ -406,7 +406,7 @@ class MergedShardsTest {
     }
 
     @Test
-    void aLostEndOrLinkIsReportedAndNoRestoreMixesBothSidesOfTheMerge() throws IOException {
+    void aLostEndOrLinkIsRecreatedByVerifyAndNoRestoreMixesBothSidesOfTheMerge() throws IOException {
         BackupRun run = run();
         long merge = cluster.merge(1, 2);
         write();
@@ -418,12 +418,28 @@ class MergedShardsTest {
                 ShardFolder.path(4, open().shard(4).backupNames().getFirst().object());
 
         repository.delete(end);
-        assertThat(damage()).containsExactly(end);
+        Repository readOnly = new WatchedRepository(repository, clock).watchedBy(call -> {
+            if (call.startsWith("put ")) {
+                throw new IOException("Access denied.");
+            }
+        });
+        assertThat(Verification.verify(OpenRepository.open(readOnly, null), context.progress())
+                        .damage())
+                .map(DamagedObjectException::path)
+                .containsExactly(end);
+        assertThat(notes).anyMatch(note -> note.startsWith("Cannot recreate " + end));
         assertThatThrownBy(() -> ShardedSimulation.restored(open(), atMerge))
                 .hasMessageContaining("cannot restore this moment");
         repository.delete(link);
-        assertThat(damage()).containsExactlyInAnyOrder(end, link);
         assertThat(catalog().periods().getLast().lastRevision()).isEqualTo(merge - 1);
+
+        assertThat(damage()).containsExactlyInAnyOrder(end, link);
+        assertThat(damage()).isEmpty();
+        assertRestoresAllFrom(merge);
+
+        repository.put(link, out -> out.write(1));
+        assertThat(damage()).containsExactly(link);
+        assertThat(damage()).isEmpty();
     }
 
     /** The second cluster stands for a restore before the merge. It gives the id of the merged shard to a split. */
