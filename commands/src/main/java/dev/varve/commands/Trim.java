@@ -21,6 +21,12 @@ public final class Trim {
     private static final int LIBRARIES = 32;
     private static final int QUOTAS = 34;
 
+    /**
+     * A shard keeps the inherited descriptors of this many ids below its parent. They let a node find new shards while
+     * its catalogue lags. Without a limit, ascending keys would leave a row of each split in all later shards.
+     */
+    private static final int ANCESTOR_IDS = 1000;
+
     private Trim() {}
 
     /** Adds the deletes of all that a shard has inherited or given away. The rows of keys go with their keys. */
@@ -41,6 +47,10 @@ public final class Trim {
         }
         deleteRows(frames, kind(DecisionRow.KIND), DecisionRow.bound(shard.id()));
         deleteRows(frames, DecisionRow.bound(shard.id() + 1), kind(DecisionRow.KIND + 1));
+        int firstKept = shard.parent() - ANCESTOR_IDS;
+        if (firstKept > Descriptor.ROOT + 1) {
+            deleteRows(frames, Descriptor.key(Descriptor.ROOT + 1), Descriptor.key(firstKept));
+        }
         if (shard.parent() == Descriptor.ROOT) {
             deleteRows(frames, kind(NODES), kind(NODES + 1));
             deleteRows(frames, KeyRange.successor(kind(USERS)), kind(USERS + 1)); // The row without a name stays.

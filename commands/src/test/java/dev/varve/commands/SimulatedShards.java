@@ -246,7 +246,7 @@ final class SimulatedShards {
         return this;
     }
 
-    private void awaitSplit(byte @Nullable [] key) {
+    void awaitSplit(byte @Nullable [] key) {
         AtomicBoolean done = new AtomicBoolean();
         split(key, () -> done.set(true));
         runUntil(done::get);

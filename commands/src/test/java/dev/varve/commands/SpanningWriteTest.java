@@ -1032,6 +1032,19 @@ class SpanningWriteTest {
         assertThat(kinds(1)).containsExactly(1, 3, 4, 5, 6, 9, 9, 9);
     }
 
+    @Test
+    void theTrimDeletesTheDescriptorsOfDistantAncestors() {
+        cluster = new SimulatedShards(1, null);
+        cluster.splitAt("g");
+        cluster.nextShard = 1002;
+        cluster.awaitSplit(bytes("m"));
+        cluster.awaitSplit(bytes("t"));
+
+        assertThat(leader(1003).store.notes.keySet())
+                .filteredOn(key -> key[0] == Descriptor.KIND)
+                .containsExactly(Descriptor.key(0), Descriptor.key(2), Descriptor.key(1002), Descriptor.key(1003));
+    }
+
     private List<Integer> kinds(int shard) {
         return leader(shard).store.notes.keySet().stream()
                 .map(key -> (int) key[0])

@@ -52,7 +52,7 @@ final class ShardRanges {
     static List<Descriptor> find(SortedSet<Integer> shards, List<Descriptor> known, Lookup lookup) throws IOException {
         ShardRanges ranges = new ShardRanges();
         known.forEach(ranges::learn);
-        for (int shard : shards.reversed()) { // A store also has the descriptors of its ancestors.
+        for (int shard : shards.reversed()) { // A store also has the descriptors of its recent ancestors.
             if (!ranges.seen.containsKey(shard)) {
                 lookup.descriptorsIn(shard).forEach(ranges::learn);
             }

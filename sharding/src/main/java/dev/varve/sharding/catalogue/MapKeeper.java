@@ -114,7 +114,7 @@ public final class MapKeeper implements ShardPlaces {
         listeners.forEach(Runnable::run);
     }
 
-    /** The store of a shard also has the descriptors of its ancestors, as they were at their splits. */
+    /** The store of a shard also has the descriptors of its recent ancestors, as they were at their splits. */
     private void learnFrom(StateMachine state) {
         long snapshot = state.openSnapshot();
         try {
