@@ -142,7 +142,7 @@ class RespListenerTest {
         assertThat(client.call("GET", "large")).isEqualTo("$1000000 " + value);
         assertThat(client.call("MGET", "large", "large").length()).isGreaterThan(2_000_000);
         String tooLarge = "x".repeat(20 << 20);
-        assertThat(client.call("SET", "large", tooLarge)).startsWith("-ERR ");
+        assertThat(client.call("GETSET", "large", tooLarge)).startsWith("-ERR ");
         assertThat(client.call("STRLEN", "large")).isEqualTo(":1000000");
     }
 
