@@ -60,6 +60,14 @@ public final class EntriesJson {
         first = false;
     }
 
+    /** Adds an entry whose value {@link #drain} reads in pieces. */
+    public void longEntry(byte[] key, LongValue value) {
+        pieces.member(first ? FIRST_KEY : NEXT_KEY, first ? FIRST_KEY64 : NEXT_KEY64, key);
+        pieces.longMember(VALUE_OF_KEY, VALUE64_OF_KEY, value, false);
+        pieces.literal(OBJECT_END);
+        first = false;
+    }
+
     /** Adds the end of the array. */
     public void endArray() {
         pieces.literal(ARRAY_END);
@@ -71,10 +79,16 @@ public final class EntriesJson {
         pieces.literal(OBJECT_END);
     }
 
+    /** Like {@link #value}, for a value that {@link #drain} reads in pieces. */
+    public void longValue(LongValue value) {
+        pieces.longMember(ONLY_VALUE, ONLY_VALUE64, value, false);
+        pieces.literal(OBJECT_END);
+    }
+
     /**
      * Writes as much of the added JSON as fits.
      *
-     * @return true if everything was written; false if the buffer is full
+     * @return true if everything was written; false if the buffer is full, or a long value needs more calls
      */
     public boolean drain(ByteBuffer out) {
         return pieces.drain(out);

@@ -7,6 +7,7 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Base64;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,7 +32,8 @@ final class JsonPieces {
     private enum Coding {
         LITERAL,
         TEXT,
-        BASE64
+        BASE64,
+        LONG_MEMBER
     }
 
     /** An entry has five pieces, and the brackets of the array come in addition. A power of two. */
@@ -45,6 +47,9 @@ final class JsonPieces {
 
     /** The number of bytes of the first piece that are written. */
     private int position;
+
+    /** An entry has at most one. */
+    private @Nullable LongMember longMember;
 
     /** Adds bytes that already are JSON. */
     void literal(byte[] json) {
@@ -61,7 +66,7 @@ final class JsonPieces {
     void member(byte[] text, byte[] binary, byte[] bytes) {
         boolean isText = Utf8.isValid(bytes);
         literal(isText ? text : binary);
-        add(isText ? Coding.TEXT : Coding.BASE64, bytes);
+        content(isText, bytes);
     }
 
     /**
@@ -72,19 +77,39 @@ final class JsonPieces {
     boolean shortMember(byte[] text, byte[] binary, byte[] bytes) {
         boolean isText = Utf8.isValid(bytes) && !isShorterInBase64(bytes);
         literal(isText ? text : binary);
-        add(isText ? Coding.TEXT : Coding.BASE64, bytes);
+        content(isText, bytes);
         return isText;
     }
 
+    /** Adds a member whose value is read in pieces. With {@code shortest} it is encoded like a {@link #shortMember}. */
+    void longMember(byte[] text, byte[] binary, LongValue value, boolean shortest) {
+        longMember = new LongMember(text, binary, value, shortest);
+        add(Coding.LONG_MEMBER, NOTHING);
+    }
+
+    /** Adds bytes within a JSON string, with escapes or in base64. */
+    void content(boolean isText, byte[] bytes) {
+        add(isText ? Coding.TEXT : Coding.BASE64, bytes);
+    }
+
     static boolean isShorterInBase64(byte[] text) {
-        long excess = (text.length + 2L) / 3 * 4 - text.length;
-        int at = plainEnd(text, 0, text.length);
-        while (at < text.length && excess >= 0) {
+        return leftAfterEscapes(addedByBase64(text.length), text, text.length) < 0;
+    }
+
+    static long addedByBase64(int length) {
+        return (length + 2L) / 3 * 4 - length;
+    }
+
+    /** Subtracts the bytes that escapes add to a text up to {@code end}. It stops once the result is negative. */
+    static long leftAfterEscapes(long spareBytes, byte[] text, int end) {
+        long left = spareBytes;
+        int at = plainEnd(text, 0, end);
+        while (at < end && left >= 0) {
             byte[] escape = ESCAPES[text[at] & 0xff];
-            excess -= escape == null ? 0 : escape.length - 1;
-            at = plainEnd(text, at + 1, text.length);
+            left -= escape == null ? 0 : escape.length - 1;
+            at = plainEnd(text, at + 1, end);
         }
-        return excess < 0;
+        return left;
     }
 
     /**
@@ -108,7 +133,7 @@ final class JsonPieces {
     /**
      * Writes as much as fits.
      *
-     * @return true if everything was written; false if the buffer is full, or nearly full
+     * @return true if everything was written; false if the buffer is nearly full, or a long member needs more calls
      */
     boolean drain(ByteBuffer out) {
         while (count > 0) {
@@ -117,6 +142,11 @@ final class JsonPieces {
                 case LITERAL -> drainLiteral(bytes, bytes.length, out);
                 case TEXT -> drainText(bytes, out);
                 case BASE64 -> drainBase64(bytes, out);
+                case LONG_MEMBER -> {
+                    if (!Objects.requireNonNull(longMember).drain(out)) {
+                        return false;
+                    }
+                }
             }
             if (position < bytes.length) {
                 return false;

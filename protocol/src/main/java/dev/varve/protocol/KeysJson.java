@@ -78,6 +78,13 @@ public final class KeysJson {
         first = false;
     }
 
+    /** Adds an entry whose value {@link #drain} reads in pieces. */
+    public void longEntry(byte[] key, LongValue value, long expiresInMillis) {
+        key(key);
+        pieces.longMember(EntriesJson.VALUE_OF_KEY, EntriesJson.VALUE64_OF_KEY, value, true);
+        pieces.literal(entryEnd(expiresInMillis));
+    }
+
     private byte[] entryEnd(long expiresInMillis) {
         if (expiresInMillis < 0) {
             return lines ? END : EntriesJson.OBJECT_END;

@@ -13,15 +13,15 @@ import java.util.List;
  * both are inclusive.
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
-record Slice(byte[] key, long first, long last) implements Operation.OnKey {
+public record Slice(byte[] key, long first, long last) implements Operation.OnKey {
 
     /** Returns where the part begins in a string of this length. */
-    int offset(int length) {
+    public int offset(int length) {
         return Math.clamp(first < 0 ? length + first : first, 0, length);
     }
 
     /** Returns the size of the part in a string of this length. */
-    int size(int length) {
+    public int size(int length) {
         long end = Math.min(length - 1L, Math.max(0, last < 0 ? length + last : last)) + 1;
         return first < 0 && last < 0 && first > last ? 0 : (int) Math.max(0, end - offset(length));
     }

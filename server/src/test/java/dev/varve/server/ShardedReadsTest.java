@@ -23,7 +23,6 @@ import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.transport.CallCallback;
 import dev.varve.server.RawClient.Answer;
-import dev.varve.server.net.Services;
 import dev.varve.server.resp.RedisSocket;
 import dev.varve.service.AccessControl;
 import dev.varve.service.AuditLog;
@@ -42,7 +41,6 @@ import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.lang.reflect.Field;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -661,7 +659,7 @@ class ShardedReadsTest {
             CompletableFuture<Answer> waiting = async(() -> get(node, "/v1/key?key=b"));
             ShardedCluster.until("the read waits", () -> {
                 synchronized (prepared) {
-                    return !((Set<?>) read(prepared, "waiters")).isEmpty();
+                    return !((Set<?>) unchecked(() -> ReadBugs.read(prepared, "waiters"))).isEmpty();
                 }
             });
             call("b", new ShardRequest.Finish(attempt, 1));
@@ -961,32 +959,11 @@ class ShardedReadsTest {
 
     /** Switches a bug on in all nodes; null for none. */
     private void plant(@Nullable String name) {
-        for (String node : cluster.nodes()) {
-            Object reads = read(service(node), "reads");
-            Field bug = field(reads, "bug");
-            Object planted = Arrays.stream(bug.getType().getEnumConstants())
-                    .filter(each -> each.toString().equals(name))
-                    .findAny()
-                    .orElse(null);
-            var _ = unchecked(() -> {
-                bug.set(reads, planted);
-                return bug;
-            });
-        }
+        cluster.nodes().forEach(node -> ReadBugs.plant(cluster.server(node), name));
     }
 
     private KeyValueService service(String node) {
-        return ((Services) read(read(cluster.server(node), "ports"), "services")).keys();
-    }
-
-    private static Object read(Object owner, String name) {
-        return unchecked(() -> field(owner, name).get(owner));
-    }
-
-    private static Field field(Object owner, String name) {
-        Field field = unchecked(() -> owner.getClass().getDeclaredField(name));
-        field.setAccessible(true);
-        return field;
+        return ReadBugs.service(cluster.server(node));
     }
 
     private Caller caller(String node) {

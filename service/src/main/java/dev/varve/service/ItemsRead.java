@@ -53,7 +53,7 @@ public final class ItemsRead {
                 return reader::absent;
             }
             Head head = Head.of(stored);
-            if (head == null) {
+            if (head == null || head.isChunked()) {
                 throw new ServiceException(
                         ServiceException.Kind.WRONG_TYPE, "the key holds a string, not a collection");
             }

@@ -9,6 +9,9 @@ import java.util.concurrent.Future;
  */
 public interface ReadRequest {
 
+    /** See {@link #downloads}. */
+    int ASSEMBLED_BYTES_MAX = 1 << 20;
+
     /** What a read can wait for, besides memory and the leader. */
     enum Wait {
         /** Keys or values that are not in memory. */
@@ -42,6 +45,14 @@ public interface ReadRequest {
 
     /** Releases the memory that this request holds, and goes on when so many bytes are reserved for it. */
     void withMemory(long bytes, Runnable then);
+
+    /**
+     * Returns whether the front end would rather stream a chunked string. The read then fails as {@code TOO_LARGE} if
+     * it would assemble more than {@link #ASSEMBLED_BYTES_MAX} of such a string. From any thread.
+     */
+    default boolean downloads() {
+        return false;
+    }
 
     /** The read failed. */
     void failed(ServiceException failure);

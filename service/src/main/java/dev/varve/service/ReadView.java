@@ -508,7 +508,13 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     @Override
     public ValueLimits limits() {
-        return NodeLimits.of(reading.store).own();
+        ValueLimits own = NodeLimits.of(reading.store).own();
+        return reading.downloads()
+                ? new ValueLimits(
+                        Math.min(own.valueBytesMax(), ReadRequest.ASSEMBLED_BYTES_MAX),
+                        own.writeBytesMax(),
+                        own.stringBytesMax())
+                : own;
     }
 
     @Override

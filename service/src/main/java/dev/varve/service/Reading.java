@@ -460,6 +460,11 @@ public class Reading implements ReadRequest {
     }
 
     @Override
+    public boolean downloads() {
+        return request.downloads();
+    }
+
+    @Override
     public void failed(ServiceException failure) {
         request.failed(failure);
     }

@@ -58,7 +58,7 @@ public final class ValueRead {
         try {
             lookup = store.lookup(key);
         } catch (StoreException e) {
-            // The pool can ask another replica for a damaged value, and read the type of a collection.
+            // The pool can ask another replica for a damaged value, and read a head.
             if (e.kind() != StoreException.Kind.CORRUPTION && !e.isWrongType()) {
                 throw e;
             }
@@ -201,7 +201,7 @@ public final class ValueRead {
             if (!e.isWrongType()) {
                 throw e;
             }
-            return refuseCollection();
+            return readHead();
         }
         requireRight();
         Runnable tell = () -> tell(found);
@@ -210,21 +210,25 @@ public final class ValueRead {
         return () -> Reading.guarded(reading, mayBeTrimmed ? () -> reading.afterRound(tell) : tell);
     }
 
-    /** Returns the step that names the type of the key, unless the key has expired or was replaced meanwhile. */
-    private Runnable refuseCollection() {
+    /** Returns the step that tells the length of a chunked string, or refuses a collection. */
+    private Runnable readHead() {
         Stored stored = store.reader().newest().key(key, -1, false);
         Head head = Head.of(stored);
         requireRight();
         return () -> Reading.guarded(reading, () -> {
             if (stored == null || head == null) {
                 begin();
+            } else if (head.isChunked()) {
+                if (holds(false)) {
+                    tellLength((int) head.size(), new KeyVersion(stored.revision(), stored.deadlineMicros()));
+                }
             } else if (holds(false) && isLive(stored.revision(), stored.deadlineMicros())) {
                 throw WrongType.of(key, head.type());
             }
         });
     }
 
-    /** Returns what the index knows of a string. Null for any other key, and if a resident read needs the disk. */
+    /** Returns what the index knows of a plain string. Null for other keys, and if a resident read needs the disk. */
     private @Nullable Stored indexed(boolean resident) {
         try {
             Stored found = store.reader().newest().find(key, resident);

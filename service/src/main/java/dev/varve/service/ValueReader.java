@@ -14,7 +14,7 @@ public interface ValueReader extends ReadRequest {
      */
     void value(byte[] value, long keyRevision, long expiresInMillis, long revision, long lag);
 
-    /** The length of the value, which was not read; see {@code KeyValueService.length}. */
+    /** The length of a value that was not read: the reader wants no more, or needs a {@code Download} of its chunks. */
     void length(int valueBytes, long keyRevision, long expiresInMillis, long revision, long lag);
 
     /** The value is the one that the client has, according to {@link ReadTerms#known}. */

@@ -1,6 +1,7 @@
 package dev.varve.server.http;
 
 import dev.varve.protocol.ErrorCode;
+import dev.varve.protocol.LongValue;
 import dev.varve.protocol.Problem;
 import dev.varve.server.net.Intake;
 import dev.varve.server.net.Refusals;
@@ -10,12 +11,14 @@ import dev.varve.service.RangeQuery;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
 import dev.varve.service.ValueReader;
+import dev.varve.service.routing.Download;
 import dev.varve.service.routing.RangeEntries;
 import dev.varve.service.routing.RangeReader;
 import io.netty.buffer.ByteBufAllocator;
 import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -55,6 +58,13 @@ final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
     private final KeyTags tags = new KeyTags();
     private @Nullable AnswerStream stream;
 
+    // The last read of a value, in case it finds a chunked string.
+    private byte @Nullable [] readKey;
+    private @Nullable ReadTerms readTerms;
+
+    /** The download that no stream has taken over yet. */
+    private @Nullable Download opening;
+
     KeyHandler(HttpConnection connection) {
         this.connection = connection;
     }
@@ -71,6 +81,8 @@ final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
     void get(Request next, byte[] key, ReadTerms terms, ReadAnswer answer) {
         request = next;
         form = answer;
+        readKey = key;
+        readTerms = terms;
         tags.clear();
         if (next.headOnly()) {
             connection.server().keys().length(next.caller(), key, terms, this);
@@ -141,6 +153,7 @@ final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
 
     @Override
     public void failed(ServiceException failure) {
+        opening = null; // A download that fails has closed itself.
         connection.fail(present(), Problems.of(failure));
     }
 
@@ -169,7 +182,9 @@ final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
         }
         Request answered = present();
         tag(keyRevision, expiresInMillis);
-        if (wantsJson(answered)) {
+        if (!answered.headOnly()) {
+            download(Objects.requireNonNull(readKey), Objects.requireNonNull(readTerms));
+        } else if (wantsJson(answered)) {
             headOf(AnswerWriter.JSON, answered, revision, lag);
         } else {
             boolean close = connection.closesAfterThis();
@@ -208,12 +223,16 @@ final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
             tags.setPart(part);
             BodySource source = ValueSource.raw(value, part.from(), part.length(), revision);
             startStream(new AnswerStream(connection, answered, source, AnswerWriter.JSON, lag, part.length(), false));
-            return;
+        } else {
+            refuse(answered, part);
         }
+    }
+
+    private void refuse(Request answered, ByteRange part) {
         Problem problem = new Problem(
                 ErrorCode.RANGE_NOT_SATISFIABLE,
-                "The value has " + value.length + " bytes, and the header Range selects none of them.",
-                "Ask for bytes from 0 to " + (value.length - 1) + ", or send no Range.");
+                "The value has " + part.valueLength() + " bytes, and the header Range selects none of them.",
+                "Ask for bytes from 0 to " + (part.valueLength() - 1) + ", or send no Range.");
         boolean close = connection.closesAfterThis();
         connection.write(connection.answers().unsatisfiable(allocator(), answered, close, problem, part));
         connection.count(answered, problem.code(), connection.loop().now());
@@ -271,6 +290,53 @@ final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
         boolean close = connection.closesAfterThis();
         connection.send(
                 answered, connection.answers().jsonStart(allocator(), answered, close, mediaType, revision, lag, -1));
+    }
+
+    // ---- Chunked strings ----
+
+    private void download(byte[] key, ReadTerms terms) {
+        Consumer<Download> open = download -> {
+            opening = download;
+            download.open(connection::later, found -> {
+                opening = null;
+                LongValue chunks = found.chunks();
+                if (chunks == null) { // The key was replaced meanwhile.
+                    download.close();
+                    get(present(), key, terms, form);
+                } else if (!streams(download, found, chunks)) {
+                    download.close();
+                }
+            });
+        };
+        withMemory(
+                Download.MEMORY_BYTES,
+                () -> connection.server().keys().download(present().caller(), key, terms, this, open));
+    }
+
+    /** Answers from the snapshot, which may be newer than the first read. Returns false if no bytes are needed. */
+    private boolean streams(Download download, Download.Found found, LongValue chunks) {
+        if (answeredByCondition(found.keyRevision(), found.expiresInMillis())) {
+            return false;
+        }
+        Request answered = present();
+        tag(found.keyRevision(), found.expiresInMillis());
+        ByteRange part = form == ReadAnswer.TAGGED
+                ? ConditionalRead.part(connection, answered, found.keyRevision(), chunks.length())
+                : null;
+        if (part != null && part.length() == 0) {
+            refuse(answered, part);
+            return false;
+        } else if (part != null) {
+            tags.setPart(part);
+        }
+        boolean json = wantsJson(answered);
+        int length = part == null ? chunks.length() : part.length();
+        BodySource source = json
+                ? DownloadSource.json(download, chunks, found.revision())
+                : DownloadSource.raw(download, chunks, part == null ? 0 : part.from(), length, found.revision());
+        startStream(new AnswerStream(
+                connection, answered, source, AnswerWriter.JSON, found.lag(), json ? -1 : length, true));
+        return true;
     }
 
     // ---- Answers that are produced piece by piece ----
@@ -341,6 +407,11 @@ final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
 
     /** Cancels the answer in progress if nothing of it has been sent. Returns whether it did. */
     boolean abandon() {
+        if (opening != null) {
+            opening.close();
+            opening = null;
+            return true;
+        }
         AnswerStream running = stream;
         if (running == null || (running.started() && connection.reader().state() != Intake.State.CLOSED)) {
             return false;

@@ -2,6 +2,7 @@ package dev.varve.server.http;
 
 import dev.varve.protocol.EntriesJson;
 import dev.varve.protocol.KeysJson;
+import dev.varve.protocol.LongValue;
 import dev.varve.service.routing.RangeEntries;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
@@ -36,7 +37,12 @@ interface RangeForm {
 
         @Override
         public void entry(RangeEntries entries, RangeEntries.Step step, ByteBuffer out) {
-            json.entry(entries.key(), entries.value(), out);
+            LongValue chunks = entries.chunks();
+            if (chunks == null) {
+                json.entry(entries.key(), entries.value(), out);
+            } else {
+                json.longEntry(entries.key(), chunks);
+            }
         }
 
         @Override
@@ -99,7 +105,14 @@ interface RangeForm {
             switch (step) {
                 case PART -> json.part(key, entries.type().text(), entries.part(), entries.items(), expiresInMillis);
                 case COLLECTION -> json.collection(key, entries.type().text(), entries.size(), expiresInMillis);
-                default -> json.entry(key, content == Content.VALUE ? entries.value() : null, expiresInMillis, out);
+                default -> {
+                    LongValue chunks = content == Content.VALUE ? entries.chunks() : null;
+                    if (chunks == null) {
+                        json.entry(key, content == Content.VALUE ? entries.value() : null, expiresInMillis, out);
+                    } else {
+                        json.longEntry(key, chunks, expiresInMillis);
+                    }
+                }
             }
         }
 

@@ -1,6 +1,7 @@
 package dev.varve.server.http;
 
 import dev.varve.service.ReadPool;
+import dev.varve.service.routing.Download;
 import dev.varve.service.routing.RangeEntries;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
@@ -24,6 +25,9 @@ final class RangeSource implements BodySource {
     /** Whether that value comes next. */
     private boolean longValueWaits;
 
+    /** Whether a chunked string was added, and needs memory before the form reads it. */
+    private boolean chunksWait;
+
     RangeSource(RangeEntries entries, RangeForm form) {
         this.entries = entries;
         this.form = form;
@@ -41,11 +45,12 @@ final class RangeSource implements BodySource {
                 return false;
             }
         }
+        chunksWait = false;
         if (longValueWaits) {
             longValueWaits = false;
             add(out);
         }
-        while (form.drain(out)) {
+        while (!chunksWait && form.drain(out)) {
             if (ended) {
                 return true;
             }
@@ -71,7 +76,14 @@ final class RangeSource implements BodySource {
     private void add(ByteBuffer out) {
         RangeEntries.Step step = isAtEnd ? RangeEntries.Step.END : entries.step();
         switch (step) {
-            case STRING, COLLECTION, PART, FOLDER -> form.entry(entries, step, out);
+            case STRING -> {
+                form.entry(entries, step, out);
+                if (entries.readsChunks()) {
+                    chunksWait = true;
+                    longValueBytes = Download.MEMORY_BYTES;
+                }
+            }
+            case COLLECTION, PART, FOLDER -> form.entry(entries, step, out);
             case NOTHING -> idleSteps++;
             case END -> {
                 isAtEnd = true;
@@ -88,7 +100,7 @@ final class RangeSource implements BodySource {
 
     @Override
     public boolean awaitsMemory() {
-        return longValueWaits;
+        return longValueWaits || chunksWait;
     }
 
     @Override

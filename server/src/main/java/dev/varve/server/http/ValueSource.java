@@ -43,6 +43,11 @@ final class ValueSource implements BodySource {
 
     @Override
     public boolean fill(ByteBuffer out) {
+        return drain(value, out);
+    }
+
+    /** Copies as much as fits, and returns whether that was all. */
+    static boolean drain(ByteBuffer value, ByteBuffer out) {
         int length = Math.min(value.remaining(), out.remaining());
         out.put(value.slice(value.position(), length));
         value.position(value.position() + length);

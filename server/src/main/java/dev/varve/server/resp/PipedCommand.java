@@ -48,6 +48,9 @@ class PipedCommand extends RespConnection.Reply {
     /** Whether the command forms a pipeline of its own. */
     boolean alone;
 
+    /** Whether a {@link StreamedRead} has sent its reply. */
+    boolean isStreamed;
+
     /** Whether invalidations wait for its reply. */
     boolean isTracked;
 
@@ -159,7 +162,9 @@ class PipedCommand extends RespConnection.Reply {
 
     @Override
     final void write(RespWriter out) {
-        encode(out);
+        if (!isStreamed) {
+            encode(out);
+        }
     }
 
     final void encode(RespEncoder out) {

@@ -206,7 +206,8 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
         }
     }
 
-    private void leave() {
+    /** Frees what the pipeline holds while it is in flight. */
+    void leave() {
         over = true;
         setAwaitsMemory(false);
         connection.backlog().arrived();

@@ -361,6 +361,11 @@ final class PlanRunner {
         lastRevision = revision;
     }
 
+    /** Another pipeline goes on with the same commands. */
+    void replace(Pipeline next) {
+        running = next;
+    }
+
     /** The pipeline is no longer in flight. */
     void left() {
         running = null;
@@ -450,7 +455,10 @@ final class PlanRunner {
     /** Called some times a second. */
     void tick(long now) {
         Pipeline pipeline = running;
-        if (pipeline instanceof ReadPipeline
+        if (connection.isStreaming()) { // The client decides how long that takes.
+            advanced(now);
+            parkWaiting();
+        } else if (pipeline instanceof ReadPipeline
                 && now - countedNanos > writeNanos()
                 && delaysWrites(pipeline.commands.getFirst())
                 && !withoutLeader(pipeline.commands).isEmpty()) {
@@ -462,16 +470,18 @@ final class PlanRunner {
             hurry();
             pipeline.tick(now);
         } else if (!waiting.isEmpty() && !hasRoom()) {
-            // The memory for small requests is for all clients, so one that does not read must not keep it.
-            if (connection
-                    .backlog()
-                    .park(waiting.stream()
-                            .mapToLong(command -> command.sizeBytes)
-                            .sum())) {
-                Pipeline.release(connection, waiting);
-            }
+            parkWaiting();
         } else {
             proceed();
+        }
+    }
+
+    /** The memory for small requests is for all clients, so one that reads slowly must not keep it. */
+    private void parkWaiting() {
+        if (connection
+                .backlog()
+                .park(waiting.stream().mapToLong(command -> command.sizeBytes).sum())) {
+            Pipeline.release(connection, waiting);
         }
     }
 

@@ -4,6 +4,7 @@ import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.protocol.Problem;
+import dev.varve.redis.RedisCall;
 import dev.varve.server.metrics.Tally;
 import dev.varve.server.net.Refusals;
 import dev.varve.service.ReadTerms;
@@ -12,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** A pipeline that only reads. It runs on this node, as of one revision. */
-final class ReadPipeline extends Pipeline {
+sealed class ReadPipeline extends Pipeline permits StreamedRead {
 
     /** @param deadlineNanos is extended by the time limit of scripts, which they share */
     ReadPipeline(RespConnection connection, List<PipedCommand> commands, long deadlineNanos) {
@@ -46,6 +47,14 @@ final class ReadPipeline extends Pipeline {
     }
 
     @Override
+    public boolean downloads() {
+        return !isShared()
+                && !request().silent()
+                && commands.getFirst().task instanceof RedisCall
+                && StreamedRead.COMMANDS.contains(request().command());
+    }
+
+    @Override
     public void lookedUp(int hits, int misses) {
         connection.loop().metrics().add(Tally.HITS, hits);
         connection.loop().metrics().add(Tally.MISSES, misses);
@@ -58,6 +67,21 @@ final class ReadPipeline extends Pipeline {
 
     @Override
     public void failed(ServiceException failure) {
+        if (failure.kind() == ServiceException.Kind.TOO_LARGE && downloads()) {
+            download(failure);
+        } else {
+            refuse(failure);
+        }
+    }
+
+    /** Goes on with a reply that is too large to be assembled. */
+    void download(ServiceException tooLarge) {
+        StreamedRead streamed = new StreamedRead(connection, commands, deadlineNanos);
+        connection.plans().replace(streamed);
+        streamed.download(tooLarge);
+    }
+
+    final void refuse(ServiceException failure) {
         refuse(Refusals.ofRead(Errors.problem(failure)));
     }
 

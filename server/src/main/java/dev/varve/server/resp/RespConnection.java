@@ -37,6 +37,9 @@ final class RespConnection extends Connection {
 
     private static final int REPLY_BYTES = 64;
 
+    /** At most this many bytes of pushes wait behind a streamed reply. */
+    private static final int HELD_PUSH_BYTES_MAX = 32 << 20;
+
     private final RespServer server;
     private final CommandReader reader;
     private final Login login;
@@ -49,6 +52,9 @@ final class RespConnection extends Connection {
 
     private @Nullable PendingRead reading;
     private boolean awaitsAnswers;
+
+    /** Null unless a reply is partly sent. */
+    private @Nullable StreamedRead streamed;
 
     /** Null unless a blocking command waits. */
     private @Nullable BlockedClient blocked;
@@ -299,6 +305,26 @@ final class RespConnection extends Connection {
         writeLarge();
     }
 
+    /** Sends all earlier replies, and holds pushes back until {@link #endStream}. */
+    void beginStream(StreamedRead read) {
+        writeUnlessHeld(Integer.MAX_VALUE, false);
+        streamed = read;
+    }
+
+    boolean isStreaming() {
+        return streamed != null;
+    }
+
+    /** Writes a piece of the streamed reply, without flushing. */
+    void stream(byte[] piece) {
+        encoded(piece.length);
+        write(channel().alloc().directBuffer(piece.length).writeBytes(piece));
+    }
+
+    void endStream() {
+        streamed = null;
+    }
+
     /** Creates a writer for one reply. */
     private RespWriter writer(boolean version3, int expectedBytes) {
         if (gathered != null && gathered.readableBytes() + expectedBytes > GATHERED_BYTES_MAX) {
@@ -340,7 +366,17 @@ final class RespConnection extends Connection {
         if (out == null) {
             return;
         }
-        boolean released = burst.release(out, moreBytes, closes);
+        if (streamed != null && (closes || out.readableBytes() > HELD_PUSH_BYTES_MAX)) {
+            gathered = null;
+            out.release();
+            heldReplyBytes = 0;
+            countHeldOutput();
+            if (channel().isActive()) {
+                abort();
+            }
+            return;
+        }
+        boolean released = streamed == null && burst.release(out, moreBytes, closes);
         heldReplyBytes = released ? 0 : out.capacity();
         countHeldOutput();
         if (released) {
@@ -457,7 +493,11 @@ final class RespConnection extends Connection {
     }
 
     @Override
-    protected void writable() {}
+    protected void writable() {
+        if (streamed != null) {
+            streamed.goOn();
+        }
+    }
 
     @Override
     protected boolean isAnswering() {

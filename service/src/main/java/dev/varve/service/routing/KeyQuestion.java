@@ -125,6 +125,9 @@ sealed interface KeyQuestion extends Question {
                 }
                 out.longBytes(encoded);
             }
+            if (reader.downloads()) { // Version 0.4 has no chunked strings, and ignores this byte.
+                out.flag(true);
+            }
             return true;
         }
 

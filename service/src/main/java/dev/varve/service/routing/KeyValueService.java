@@ -219,7 +219,7 @@ public final class KeyValueService {
         KeyReads.start(reads, caller, terms, new KeyQuestion.Operations(operations, false, reader));
     }
 
-    /** Reads the value of a key. The caller needs the right to read it. */
+    /** Reads the value of a key, or the length of a chunked string. The caller needs the right to read the key. */
     public void get(Caller caller, byte[] key, ReadTerms terms, ValueReader reader) {
         KeyReads.start(reads, caller, terms, new KeyQuestion.Value(key, false, terms.known(), reader));
     }
@@ -231,18 +231,41 @@ public final class KeyValueService {
 
     /** Reads a range. The caller needs the right to read every key that can be in it. */
     public void range(Caller caller, RangeQuery query, ReadTerms terms, RangeReader reader) {
-        readRanges(caller, terms, reader, reading -> {
+        range(caller, query, terms, reader, reader::range);
+    }
+
+    /**
+     * Begins to read a chunked string from a snapshot. The caller needs the right to read the key.
+     *
+     * @param receiver must open the download, and close it in any case
+     */
+    public void download(Caller caller, byte[] key, ReadTerms terms, ReadRequest request, Consumer<Download> receiver) {
+        range(
+                caller,
+                RangeQuery.closed(key, key).keysOnly(),
+                terms,
+                request,
+                (entries, _, lag) -> receiver.accept(new Download(entries, pool, caller.tenant(), request, lag)));
+    }
+
+    /** See {@link RangeReader#range}. */
+    private interface RangeReceiver {
+        void accept(RangeEntries entries, long revision, long lag);
+    }
+
+    private void range(Caller caller, RangeQuery query, ReadTerms terms, ReadRequest request, RangeReceiver receiver) {
+        readRanges(caller, terms, request, reading -> {
             if (hasShards(reading)) {
-                reads.onTask(caller, reader, () -> {
+                reads.onTask(caller, request, () -> {
                     ShardedRange.Opened opened = new ShardedRange(reads, query).open(caller, terms);
-                    return () -> reader.range(
+                    return () -> receiver.accept(
                             new RangeEntries(reading, reads, query, opened),
                             opened.revision(),
                             opened.snapshots().lag());
                 });
             } else {
                 caller.current().require(Permission.READ, query); // Rights that were revoked before are gone now.
-                reader.range(new RangeEntries(reading, reads, query, null), reading.store.revision(), reading.lag());
+                receiver.accept(new RangeEntries(reading, reads, query, null), reading.store.revision(), reading.lag());
             }
         });
     }

@@ -2,6 +2,7 @@ package dev.varve.service.routing;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.varve.commands.collections.Head;
 import dev.varve.commands.users.ReadableRanges;
 import dev.varve.service.Folders;
 import dev.varve.service.RangeQuery;
@@ -40,6 +41,9 @@ final class ListCursor implements AutoCloseable {
 
     private byte @Nullable [] folder;
 
+    /** The head of the present key, once it was decoded. */
+    private @Nullable Head head;
+
     /** @param parts ranges in ascending order, without overlaps */
     ListCursor(StoredKeys stored, RangeQuery query, List<KeyRange> parts) {
         this.stored = stored;
@@ -55,6 +59,7 @@ final class ListCursor implements AutoCloseable {
 
     Found next() {
         folder = null;
+        head = null;
         if (part == parts.size()) {
             return Found.END;
         }
@@ -80,6 +85,19 @@ final class ListCursor implements AutoCloseable {
     /** The cursor at the present key. */
     StoredCursor entry() {
         return requireNonNull(cursor, "the cursor stands at a key");
+    }
+
+    /** The head of the present key, which must have one. */
+    Head head() {
+        if (head == null) {
+            head = Head.decode(entry().value());
+        }
+        return head;
+    }
+
+    /** Returns whether the present key holds a string, plain or chunked. Long heads stay unread. */
+    boolean isString() {
+        return !entry().isHead() || (entry().valueLength() <= Head.CHUNKED_BYTES_MAX && head().isChunked());
     }
 
     private StoredCursor open() {

@@ -5,9 +5,13 @@ import static java.util.Objects.requireNonNull;
 import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
+import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.users.ReadableRanges;
+import dev.varve.protocol.LongValue;
 import dev.varve.redis.PartReader;
+import dev.varve.redis.StringItem;
+import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.ReadPool;
 import dev.varve.service.Reading;
@@ -63,9 +67,6 @@ public final class RangeEntries implements AutoCloseable {
     private boolean isRootSplit;
 
     private @Nullable ListCursor cursor;
-
-    /** The head of the present key, once it was decoded. */
-    private @Nullable Head head;
 
     /** Reads the collection at which the cursor stands; null if it has no further parts. */
     private @Nullable PartReader parts;
@@ -144,18 +145,22 @@ public final class RangeEntries implements AutoCloseable {
     }
 
     private Step nextKey() {
-        head = null;
         return switch (open().next()) {
             case END -> Step.END;
             case NOTHING -> Step.NOTHING;
             case FOLDER -> Step.FOLDER;
             case KEY -> {
-                if (!open().entry().isHead()) {
+                if (open().isString() && !needsParts()) {
                     yield Step.STRING;
                 }
                 yield query.shown() == RangeQuery.Shown.NOTHING ? Step.NOTHING : Step.COLLECTION;
             }
         };
+    }
+
+    /** Tools hold each entry in memory. So a query that takes collections gets a very long string in their form. */
+    private boolean needsParts() {
+        return query.withValues() && query.shown() != RangeQuery.Shown.NOTHING && bytes() > StringItem.WHOLE_BYTES_MAX;
     }
 
     /**
@@ -177,16 +182,49 @@ public final class RangeEntries implements AutoCloseable {
         return open().key();
     }
 
-    /** The value of the present string. The query must ask for values. */
+    /** The value of the present plain string. The query must ask for values. */
     public byte[] value() {
         if (open().entry().isHead()) {
-            throw new IllegalStateException("a collection has no value");
+            throw new IllegalStateException("only a plain string is read whole");
         }
         try {
             return open().entry().value();
         } catch (RuntimeException e) {
             throw ServiceException.ofRead(e);
         }
+    }
+
+    /** Returns the bytes of the present key if it is a chunked string, or null. Each read checks the right again. */
+    public @Nullable LongValue chunks() {
+        if (!open().entry().isHead() || !head().isChunked()) {
+            return null;
+        }
+        byte[] key = key();
+        StoredKeys stored = reads.has(ShardReads.PlantedBug.READS_NEWEST_CHUNKS)
+                ? store.reader().newest()
+                : keys();
+        ChunkedString string = new ChunkedString(KeyRows.reading(stored, key, head()));
+        return new LongValue() {
+            @Override
+            public int length() {
+                return string.length();
+            }
+
+            @Override
+            public byte[] read(int offset, int length) {
+                try {
+                    reading.caller.current().require(Permission.READ, key);
+                    return string.read(offset, length);
+                } catch (RuntimeException e) {
+                    throw ServiceException.ofRead(e);
+                }
+            }
+        };
+    }
+
+    /** Returns whether the present string is read by its {@link #chunks}, which needs {@link Download#MEMORY_BYTES}. */
+    public boolean readsChunks() {
+        return query.withValues() && open().entry().isHead();
     }
 
     /** The type of the present entry. */
@@ -201,7 +239,10 @@ public final class RangeEntries implements AutoCloseable {
 
     /** The length of the present string, which is not read, or the stored size of the present collection. */
     public long bytes() {
-        return open().entry().isHead() ? head().storedBytes() : open().entry().valueLength();
+        if (!open().entry().isHead()) {
+            return open().entry().valueLength();
+        }
+        return head().isChunked() ? head().size() : head().storedBytes();
     }
 
     /** The revision of the write that set the present key. */
@@ -228,10 +269,7 @@ public final class RangeEntries implements AutoCloseable {
 
     private Head head() {
         try {
-            if (head == null) {
-                head = Head.decode(open().entry().value());
-            }
-            return head;
+            return open().head();
         } catch (RuntimeException e) {
             throw ServiceException.ofRead(e);
         }

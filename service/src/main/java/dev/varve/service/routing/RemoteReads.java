@@ -85,7 +85,11 @@ final class RemoteReads implements ShardHost.Listener {
         int kind = in.u8();
         Question question = switch (kind) {
             case ReadCodec.VALUE -> KeyQuestion.Value.read(in, request);
-            case ReadCodec.OPERATIONS -> KeyQuestion.Operations.read(in, decoder, request);
+            case ReadCodec.OPERATIONS -> {
+                Question operations = KeyQuestion.Operations.read(in, decoder, request);
+                request.downloads = in.u8Or(0) == 1;
+                yield operations;
+            }
             case ReadCodec.ITEMS -> KeyQuestion.Items.read(in, request);
             default -> ShardQuestion.read(kind, in, reads, caller.tenant(), terms);
         };

@@ -27,6 +27,9 @@ final class ReplicaRequest implements ValueReader, ResultsReader, ItemsReader {
     /** Fails with a {@link ServiceException}. */
     final CompletableFuture<byte[]> answer = new CompletableFuture<>();
 
+    /** What the request on the other node returns from {@link #downloads()}. */
+    boolean downloads;
+
     private final ShardReads reads;
     private final Replica replica;
     private final Tenant tenant;
@@ -59,6 +62,11 @@ final class ReplicaRequest implements ValueReader, ResultsReader, ItemsReader {
         } catch (RuntimeException | Error e) { // The read must still be answered.
             failed(ServiceException.ofRead(e));
         }
+    }
+
+    @Override
+    public boolean downloads() {
+        return downloads;
     }
 
     @Override

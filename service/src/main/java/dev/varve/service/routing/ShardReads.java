@@ -51,7 +51,8 @@ public final class ShardReads implements ReadRouter {
     enum PlantedBug {
         IGNORES_PREPARED,
         CONFIRMS_NO_LOCK,
-        RAISES_NO_SHARD
+        RAISES_NO_SHARD,
+        READS_NEWEST_CHUNKS
     }
 
     final ServedStore served;

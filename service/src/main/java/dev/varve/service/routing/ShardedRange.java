@@ -149,7 +149,7 @@ final class ShardedRange {
                     return false;
                 }
                 boolean isShown = found == ListCursor.Found.KEY
-                        && !(cursor.entry().isHead() && query.shown() == RangeQuery.Shown.NOTHING);
+                        && (query.shown() != RangeQuery.Shown.NOTHING || cursor.isString());
                 left -= isShown || found == ListCursor.Found.FOLDER ? 1 : 0;
             }
         }
