@@ -71,6 +71,15 @@ abstract class RunMemory extends RunBudget {
         hold(readBytes);
     }
 
+    /** Like {@link #countRead}, for a cache. Returns false if the run would then have used over half a batch. */
+    boolean tryCountRead(long bytes) {
+        boolean fits = readBytes + bytes <= state.batchBytesMax() / 2;
+        if (fits) {
+            countRead(bytes);
+        }
+        return fits;
+    }
+
     /** Ends a run whose events exceed a batch, unless it {@link #grows}. No script may go on without its event. */
     void checkEvents(long bytes) {
         if (bytes > state.limits().writeBytesMax() && !grows()) {

@@ -2,6 +2,7 @@ package dev.varve.commands;
 
 import dev.varve.commands.PriorState.Need;
 import dev.varve.commands.collections.Buckets;
+import dev.varve.commands.collections.CachedChunks;
 import dev.varve.commands.collections.CountRequest;
 import dev.varve.commands.collections.DeadRows;
 import dev.varve.commands.collections.Generation;
@@ -9,6 +10,7 @@ import dev.varve.commands.collections.HashRows;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
 import dev.varve.commands.collections.RowChanges;
+import dev.varve.commands.collections.RowSource;
 import dev.varve.commands.collections.StoredRows;
 import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.events.KeyEvent;
@@ -157,7 +159,9 @@ final class WriteView extends LimitedView {
         Opened(PriorState.Key key) {
             this.name = new HeldKey(key.key);
             this.origin = prior.head(key);
-            this.rows = KeyRows.open(key.key, origin, prior.rows(key), state.thresholds(), prior, this);
+            RowSource stored = prior.rows(key);
+            stored = origin.isChunked() ? CachedChunks.over(key.key, origin, stored, prior::tryCountRead) : stored;
+            this.rows = KeyRows.open(key.key, origin, stored, state.thresholds(), prior, this);
         }
 
         Opened(HeldKey name, KeyType type) {

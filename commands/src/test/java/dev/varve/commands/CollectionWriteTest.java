@@ -28,6 +28,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.ToLongFunction;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -170,6 +171,22 @@ final class CollectionWriteTest {
         assertThat(edit.results.getFirst().number()).isEqualTo(1 << 20);
         assertThat(log.rowReads).isOne();
         assertThat(frames().payload().remaining()).isLessThan(10 << 10);
+    }
+
+    @Test
+    void manyEditsOfASparseStringScanItOnceAndWriteOnlyTheirBytes() {
+        change(view -> view.createChunked(A).extend(100_000_000));
+        change(view -> IntStream.range(0, 1000).forEach(i -> view.write(A, 100_000 * i, ONE)));
+        log.rowReads = 0;
+
+        change(view -> IntStream.range(0, 1000).forEach(i -> view.write(A, 100_000 * i + 1, B)));
+
+        assertThat(log.rowReads).isLessThan(200);
+        assertThat(frames().payload().remaining()).isLessThan(100_000);
+        assertThat(change(view -> assertThat(requireNonNull(view.chunks(A)).read(99_900_000, 3))
+                                .isEqualTo(bytes("1b\0")))
+                        .failure)
+                .isNull();
     }
 
     @Test

@@ -1,6 +1,7 @@
 package dev.varve.service;
 
 import dev.varve.commands.collections.Buckets;
+import dev.varve.commands.collections.CachedChunks;
 import dev.varve.commands.collections.CountRequest;
 import dev.varve.commands.collections.Head;
 import dev.varve.commands.collections.KeyRows;
@@ -52,8 +53,8 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     /** What an answer takes for a value besides its bytes. */
     static final int VALUE_BYTES = 16;
 
-    /** The view keeps the counts for ranks of so many collections. */
-    private static final int RANKED_MAX = 16;
+    /** The view keeps the counts for ranks of this many collections, and as many chunked strings. */
+    private static final int KEPT_MAX = 16;
 
     /** What the operations need, and this view may not use. */
     enum Need {
@@ -131,6 +132,9 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     /** The earlier ones that have counts. Fetching these again would take longer with each write. Null if none. */
     private @Nullable Map<byte[], KeyRows> ranked;
+
+    /** The chunked strings that operations have opened, with their caches. Null if none. */
+    private @Nullable Map<byte[], ChunkedString> strings;
 
     /** The key that the present operation has looked up last. It may ask for its type first, and then for its value. */
     private byte @Nullable [] countedKey;
@@ -320,7 +324,24 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     @Override
     public @Nullable ChunkedString chunks(byte[] key) {
         Head found = Head.of(read(key, -1));
-        return found != null && found.isChunked() ? new ChunkedString(open(key, found)) : null;
+        if (found == null || !found.isChunked()) {
+            return null;
+        } else if (!isFixed) {
+            return new ChunkedString(open(key, found));
+        }
+        strings = (strings == null || strings.size() > KEPT_MAX) ? new TreeMap<>(Arrays::compare) : strings;
+        return strings.computeIfAbsent(key, _ -> {
+            RowSource stored = CachedChunks.over(key, found, new StoredRows(keys, this), this::tryCache);
+            return new ChunkedString(KeyRows.open(key, found, stored, Thresholds.DEFAULTS, this, this));
+        });
+    }
+
+    /** Counts the memory of a cache. Returns false if the values would then take over half a batch. */
+    private boolean tryCache(long bytes) {
+        boolean isSmall = valueBytes + bytes <= reading.store.options().maxBatchBytes() / 2;
+        valueBytes += isSmall ? bytes : 0;
+        requireMemory();
+        return isSmall;
     }
 
     private Rows open(byte[] key, Head found) {
@@ -336,7 +357,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     /** Returns a collection if an earlier operation has asked for its ranks. */
     private @Nullable KeyRows ranked(byte[] key) {
         if (opened != null && opened.getValue().hasCounts()) {
-            ranked = (ranked == null || ranked.size() > RANKED_MAX) ? new TreeMap<>(Arrays::compare) : ranked;
+            ranked = (ranked == null || ranked.size() > KEPT_MAX) ? new TreeMap<>(Arrays::compare) : ranked;
             ranked.put(opened.getKey(), opened.getValue());
         }
         return ranked == null ? null : ranked.get(key);
