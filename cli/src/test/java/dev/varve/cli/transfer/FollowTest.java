@@ -40,6 +40,12 @@ class FollowTest extends FollowFixture {
         return Long.parseLong(call(server, command).replaceAll("[\\[\\]]", ""));
     }
 
+    /** A longer string lets a test stop a move. */
+    @Override
+    ServerOptions.Builder options(String name) {
+        return super.options(name).maxStringBytes(8 << 20);
+    }
+
     @Test
     void copiesAndFollowsEveryKindOfCommand() throws Exception {
         RedisAddress redis = startRedis(NO_DELAY, "repl-diskless-sync yes");

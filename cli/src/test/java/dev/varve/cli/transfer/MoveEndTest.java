@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.Shell;
+import dev.varve.server.ServerOptions;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisConnection;
 import java.nio.file.Files;
@@ -24,6 +25,12 @@ class MoveEndTest extends FollowFixture {
 
     /** The first request of the last step. */
     private static final String LAST_STEP = "finishing";
+
+    /** A longer string lets a test stop a move. */
+    @Override
+    ServerOptions.Builder options(String name) {
+        return super.options(name).maxStringBytes(8 << 20);
+    }
 
     private int httpPort() {
         return server.httpAddress().getPort();
