@@ -39,6 +39,15 @@ test.both('Live shows changes, pauses without a gap, and filters', async ({ serv
   await lists(page, ['put other']);
 });
 
+test('Live shows the size of a large string, and goes on', async ({ server, open }) => {
+  const page = await open('#/live');
+  await state(page, 'Watching');
+  await server.redis('SETBIT', 'bits', String(800 * 2 ** 20 - 1), '1');
+  await server.put('next', '1');
+  await lists(page, ['put bits', 'put next']);
+  await page.getByRole('row', { name: /large string 100(\.0)?\sMiB/ }).waitFor();
+});
+
 test('Live keeps 200 rows under a flood, and its filter finds a rare key', async ({ server, open }) => {
   const [page, filtered] = [await open('#/live'), await open('#/live?filter=rare')];
   for (const each of [page, filtered]) await state(each, 'Watching');

@@ -43,7 +43,7 @@ import picocli.CommandLine.Option;
                     + " on the next server of --url. If no server has the changes that it missed, it prints a deletion"
                     + " of the whole prefix and then all entries again.",
             "The lines have the form of GET /v1/watch. Those of entries have no revision. A collection has its type and"
-                    + " size in place of a value."
+                    + " size in place of a value. A large string may have these too; 'varve get' prints its value."
         })
 final class WatchCommand implements Callable<Integer> {
 
@@ -194,14 +194,17 @@ final class WatchCommand implements Callable<Integer> {
     }
 
     private static LineReader open(VarveClient client, RequestTarget watch) {
-        try {
-            return client.lines(watch.with(QueryParameters.TYPES, "true").text());
-        } catch (RefusedException e) {
-            if (!e.code().equals(ErrorCode.UNKNOWN_PARAMETER.code())) {
-                throw e;
+        RequestTarget withTypes = watch.with(QueryParameters.TYPES, "true");
+        for (RequestTarget target : List.of(withTypes.with(QueryParameters.LARGE, "size"), withTypes)) {
+            try {
+                return client.lines(target.text());
+            } catch (RefusedException e) { // An older server has no chunked strings, and perhaps no collections.
+                if (!e.code().equals(ErrorCode.UNKNOWN_PARAMETER.code())) {
+                    throw e;
+                }
             }
-            return client.lines(watch.text()); // An older server has no collections.
         }
+        return client.lines(watch.text());
     }
 
     /** Prints all entries, in place of whatever the reader has, and returns their revision. */

@@ -46,12 +46,12 @@ class WatchCommandTest {
             assertThat(shell.out()).isEqualTo(ENTRIES + PUT + DELETE + ENTRIES + PUT);
             assertThat(first.watchQueries)
                     .containsExactly(
-                            "prefix=a%2F&after=7-1&heartbeat=10000ms&types=true",
-                            "prefix=a%2F&after=7-5&heartbeat=10000ms&types=true");
+                            "prefix=a%2F&after=7-1&heartbeat=10000ms&types=true&large=size",
+                            "prefix=a%2F&after=7-5&heartbeat=10000ms&types=true&large=size");
             assertThat(second.watchQueries)
                     .containsExactly(
-                            "prefix=a%2F&after=7-2&heartbeat=10000ms&types=true",
-                            "prefix=a%2F&after=7-1&heartbeat=10000ms&types=true");
+                            "prefix=a%2F&after=7-2&heartbeat=10000ms&types=true&large=size",
+                            "prefix=a%2F&after=7-1&heartbeat=10000ms&types=true&large=size");
         }
     }
 
@@ -106,7 +106,9 @@ class WatchCommandTest {
             shell.run("watch", "--url", server.url(), "--after", "now");
             assertThat(shell.out()).isEqualTo(PUT);
             assertThat(server.watchQueries)
-                    .containsExactly("after=7-3&heartbeat=10000ms&types=true", "heartbeat=10000ms&types=true");
+                    .containsExactly(
+                            "after=7-3&heartbeat=10000ms&types=true&large=size",
+                            "heartbeat=10000ms&types=true&large=size");
         }
         assertThat(shell.run("watch", "--url", server.url())).isEqualTo(ExitCode.FAILED);
         assertThat(shell.err()).contains("No server answers");

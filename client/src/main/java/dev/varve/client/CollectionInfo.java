@@ -6,8 +6,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * A key that holds a collection. The array is not copied.
  *
- * @param type {@code hash}, {@code set}, {@code list}, {@code zset} or {@code stream}
- * @param size the number of fields, members or elements, or of a stream's entries
+ * @param type {@code hash}, {@code set}, {@code list}, {@code zset} or {@code stream}; or {@code string} for a large
+ *     string whose value is left out
+ * @param size the number of fields, members or elements, of a stream's entries, or of a string's bytes
  * @param ttl the time after which the key expires; null if it does not expire, or if this is not known
  */
 public record CollectionInfo(

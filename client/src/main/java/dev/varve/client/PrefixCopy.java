@@ -1,21 +1,32 @@
 package dev.varve.client;
 
+import dev.varve.protocol.ErrorCode;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
+import java.util.List;
 import java.util.NavigableMap;
 import java.util.NavigableSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A copy of all entries with a prefix, in memory. It follows the changes on the servers, usually within milliseconds,
  * and catches up by itself after an interruption. Meanwhile it keeps its entries, {@link #isConnected} is false, and a
  * warning is logged if no server answers. Thread-safe. Close it.
+ *
+ * <p>A watch has only the size of a large string, so the copy then reads that key. The value may be newer than the rest
+ * of the copy. The key ignores changes until the watch has caught up, so it never goes back to an older value.
  */
 public final class PrefixCopy implements AutoCloseable {
 
     private static final System.Logger logger = System.getLogger(PrefixCopy.class.getName());
+
+    private static final Pattern REVISION = Pattern.compile("[0-9a-f]+-([0-9]{1,18})");
 
     private final VarveClient client;
     private final Transport transport;
@@ -25,6 +36,9 @@ public final class PrefixCopy implements AutoCloseable {
 
     /** The copy has all changes up to this revision. Only one thread at a time uses it. */
     private String revision = "";
+
+    /** The revisions of the large strings that were read ahead of the watch. Used like {@link #revision}. */
+    private final NavigableMap<byte[], Long> ahead = new TreeMap<>(Arrays::compareUnsigned);
 
     /** The last watch; null until the first one has started. */
     private volatile @Nullable Watch watch;
@@ -73,14 +87,47 @@ public final class PrefixCopy implements AutoCloseable {
     /** Replaces the entries. The copy is never empty in between. */
     private void load() {
         NavigableSet<byte[]> gone = new TreeSet<>(entries.keySet());
-        try (RangeReader reader = client.entries(RangeQuery.prefix(prefix))) {
-            for (Entry entry = reader.nextEntry(); entry != null; entry = reader.nextEntry()) {
-                entries.put(entry.key(), entry.value());
-                gone.remove(entry.key());
+        ahead.clear();
+        List<byte[]> large = new ArrayList<>();
+        try (RangeReader reader = client.entriesWithTypes(RangeQuery.prefix(prefix))) {
+            for (Listed listed = reader.nextListed(); listed != null; listed = reader.nextListed()) {
+                if (listed instanceof Entry entry) {
+                    entries.put(entry.key(), entry.value());
+                    gone.remove(entry.key());
+                } else if (listed instanceof CollectionInfo sized && isString(sized)) {
+                    large.add(sized.key());
+                    gone.remove(sized.key());
+                }
             }
             gone.forEach(entries::remove);
             revision = reader.revision();
         }
+        large.forEach(this::readAhead);
+    }
+
+    private static boolean isString(CollectionInfo sized) {
+        return sized.type().equals("string");
+    }
+
+    /** Reads a large string. If the key has lost it meanwhile, the watch will report that. */
+    private void readAhead(byte[] key) {
+        try {
+            Entry entry = client.getEntry(key);
+            if (entry != null) {
+                entries.put(key, entry.value());
+                ahead.put(key, entry.revision() == null ? 0 : number(entry.revision()));
+            }
+        } catch (RefusedException e) {
+            if (!e.code().equals(ErrorCode.WRONG_TYPE.code())) {
+                throw e;
+            }
+        }
+    }
+
+    /** Returns the count of a revision, or 0 if a gateway has rewritten its {@code ETag}. */
+    private static long number(String revision) {
+        Matcher parts = REVISION.matcher(revision);
+        return parts.lookingAt() ? Long.parseLong(parts.group(1)) : 0;
     }
 
     private void follow() {
@@ -120,12 +167,38 @@ public final class PrefixCopy implements AutoCloseable {
 
     /** Applies changes until the copy is closed. */
     private void applyChanges() {
-        try (Watch started = client.watch(prefix, revision)) {
+        try (Watch started = client.watchWithSizes(prefix, revision)) {
             watch = started;
             for (Changes next = started.next(); next != null; next = started.next()) {
-                next.changes().forEach(change -> change.applyTo(entries));
+                apply(next, started.collections());
                 revision = next.revision();
             }
+        }
+    }
+
+    private void apply(Changes write, List<CollectionInfo> sized) {
+        ahead.values().removeIf(read -> read < number(write.revision()));
+        write.changes().forEach(this::apply);
+        for (CollectionInfo each : sized) {
+            if (!isString(each)) {
+                apply(new Change.Delete(each.key(), false));
+            } else if (!ahead.containsKey(each.key())) {
+                readAhead(each.key());
+            }
+        }
+    }
+
+    private void apply(Change change) {
+        switch (change) {
+            case Change.Put put when ahead.containsKey(put.key()) -> {}
+            case Change.Delete delete when ahead.containsKey(delete.key()) -> {}
+            case Change.DeleteRange range -> {
+                byte[] end = range.end();
+                (end == null ? entries.tailMap(range.start()) : entries.subMap(range.start(), end))
+                        .keySet()
+                        .removeIf(key -> !ahead.containsKey(key));
+            }
+            default -> change.applyTo(entries);
         }
     }
 

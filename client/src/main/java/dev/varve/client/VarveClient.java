@@ -463,6 +463,15 @@ public final class VarveClient implements AutoCloseable {
         return new Watch(transport, prefix, after).withTypes().start();
     }
 
+    /**
+     * Like {@link #watchWithTypes}, but {@link Watch#collections} also has each changed string that the server stores
+     * in chunks, with the type {@code string} and its length. Other watches lose their position if such a string
+     * changes again before it is reported, or if it exceeds the server's value limit.
+     */
+    public Watch watchWithSizes(byte[] prefix, @Nullable String after) {
+        return new Watch(transport, prefix, after).withTypes().withSizes().start();
+    }
+
     /** Reads all entries with a prefix into memory, and keeps them up to date. Close the copy. */
     public PrefixCopy copy(byte[] prefix) {
         return new PrefixCopy(this, transport, prefix).start();

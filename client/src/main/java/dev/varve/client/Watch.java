@@ -8,6 +8,7 @@ import dev.varve.protocol.Routes;
 import java.io.InputStream;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -29,7 +30,10 @@ public final class Watch implements AutoCloseable {
     private static final System.Logger logger = System.getLogger(Watch.class.getName());
 
     private final Transport transport;
-    private final RequestTarget target;
+
+    /** The request, and then the simpler ones for older servers. */
+    private final List<RequestTarget> targets = new ArrayList<>();
+
     private final Duration patience;
 
     /** Everything up to this revision was reported; null until the first server has said where the watch starts. */
@@ -53,8 +57,6 @@ public final class Watch implements AutoCloseable {
     /** The time after which {@link #startSoon} gives up; null at other times. */
     private @Nullable Long startByNanos;
 
-    private boolean withTypes;
-
     /** The collections that the last reported write has changed. */
     private List<CollectionInfo> collections = List.of();
 
@@ -69,13 +71,18 @@ public final class Watch implements AutoCloseable {
                 ? HEARTBEAT_MIN
                 : third.compareTo(HEARTBEAT_MAX) > 0 ? HEARTBEAT_MAX : third;
         this.patience = heartbeat.multipliedBy(HEARTBEATS_MISSED);
-        this.target = new RequestTarget(Routes.WATCH)
+        targets.add(new RequestTarget(Routes.WATCH)
                 .with(QueryParameters.PREFIX, prefix.length == 0 ? null : prefix)
-                .with(QueryParameters.HEARTBEAT, heartbeat.toMillis() + "ms");
+                .with(QueryParameters.HEARTBEAT, heartbeat.toMillis() + "ms"));
     }
 
     Watch withTypes() {
-        withTypes = true;
+        targets.addFirst(targets.getFirst().with(QueryParameters.TYPES, "true"));
+        return this;
+    }
+
+    Watch withSizes() {
+        targets.addFirst(targets.getFirst().with(QueryParameters.LARGE, "size"));
         return this;
     }
 
@@ -122,8 +129,8 @@ public final class Watch implements AutoCloseable {
 
     /**
      * Returns the collections that the last write from {@link #next} has created or changed. They follow its other
-     * changes. Only a watch of {@link VarveClient#watchWithTypes} has any. Other watches report a changed collection as
-     * a deleted key.
+     * changes. A watch of {@link VarveClient#watchWithSizes} also has its large strings here. A watch of
+     * {@link VarveClient#watch} has none, and reports a changed collection as a deleted key.
      */
     public List<CollectionInfo> collections() {
         return collections;
@@ -201,13 +208,15 @@ public final class Watch implements AutoCloseable {
     }
 
     private void connect() {
-        try {
-            connect(target.with(QueryParameters.TYPES, withTypes ? "true" : null));
-        } catch (RefusedException e) {
-            if (!withTypes || !ErrorResponses.knowsNoCollections(e)) {
-                throw e;
+        for (int i = 0; ; i++) {
+            try {
+                connect(targets.get(i));
+                return;
+            } catch (RefusedException e) {
+                if (i == targets.size() - 1 || !ErrorResponses.knowsNoCollections(e)) {
+                    throw e;
+                }
             }
-            connect(target);
         }
     }
 
@@ -236,7 +245,11 @@ public final class Watch implements AutoCloseable {
     private void end(String code) {
         if (code.equals(ErrorCode.COMPACTED.code())) {
             askOthersOrThrow(new PositionLostException(
-                    ErrorCode.COMPACTED.status(), problem(code, "The log no longer has the next changes.")));
+                    ErrorCode.COMPACTED.status(),
+                    problem(
+                            code,
+                            "The log no longer has the next changes, or lacks the value of a large string."
+                                    + " watchWithSizes does not need such values.")));
         } else if (code.equals(ErrorCode.NOT_ALLOWED.code())) {
             String why = "The user may no longer read these keys, or the secret has expired.";
             throw new RefusedException(ErrorCode.NOT_ALLOWED.status(), problem(code, why), null);

@@ -36,6 +36,50 @@ class PrefixCopyTest {
         return text;
     }
 
+    private static String write(int revision, String change) {
+        return "{\"revision\":\"7-" + revision + "\",\"changes\":[{" + change + "}]}\n";
+    }
+
+    @Test
+    void aLargeStringIsReadOnceForManyEditsAndNeverGoesBack() throws Exception {
+        String large = "{\"key\":\"a\",\"type\":\"string\",\"size\":9}";
+        String changes = "HTTP/1.1 200 OK\r\n\r\n" + write(2, "\"put\":" + large) + write(3, "\"put\":" + large)
+                + write(4, "\"put\":" + entry("a", "older")) + write(5, "\"deleteRange\":{\"start\":\"\",\"end\":null}")
+                + write(6, "\"put\":" + large) + write(7, "\"put\":" + entry("c", "3"));
+        try (ScriptedServer server = ScriptedServer.stalling(
+                        entries(large + "," + entry("b", "2"), "7-1"),
+                        answer("200 OK", "ETag: \"7-1\"\r\n", "first"),
+                        changes,
+                        answer("200 OK", "ETag: \"7-6\"\r\n", "newest"));
+                VarveClient client = waiter.connect(server.url());
+                PrefixCopy copy = client.copy(new byte[0])) {
+            while (!text(copy).containsKey("c")) {
+                Thread.sleep(1); // Ends with an exception when the test has taken too long.
+            }
+            assertThat(text(copy)).isEqualTo(Map.of("a", "newest", "c", "3"));
+
+            server.send(2, write(8, "\"put\":" + large.replace("string", "set")));
+            while (text(copy).containsKey("a")) {
+                Thread.sleep(1);
+            }
+        }
+    }
+
+    @Test
+    void anOlderServerIsAskedWithoutTheParametersThatItLacks() throws Exception {
+        String unknown = answer("400 Bad Request", "", "{\"code\":\"unknown-parameter\"}");
+        try (ScriptedServer server =
+                        ScriptedServer.stalling(entries("", "7-1"), unknown, unknown, "HTTP/1.1 200 OK\r\n\r\n");
+                VarveClient client = waiter.connect(server.url());
+                PrefixCopy _ = client.copy(new byte[0])) {
+            server.awaitRequests(4);
+            assertThat(server.requests())
+                    .endsWith(
+                            "GET /v1/watch?heartbeat=10000ms&types=true&after=7-1 HTTP/1.1\n",
+                            "GET /v1/watch?heartbeat=10000ms&after=7-1 HTTP/1.1\n");
+        }
+    }
+
     @Test
     void itSaysWhenItsConnectionIsSilentAndFailsWithItsClient() throws Exception {
         try (ScriptedServer server =
@@ -73,9 +117,9 @@ class PrefixCopyTest {
             }
             assertThat(server.requests())
                     .containsExactly(
-                            "GET /v1/keys HTTP/1.1\n",
-                            "GET /v1/watch?heartbeat=10000ms&after=7-1 HTTP/1.1\n",
-                            "GET /v1/keys HTTP/1.1\n");
+                            "GET /v1/keys?types=true HTTP/1.1\n",
+                            "GET /v1/watch?heartbeat=10000ms&types=true&large=size&after=7-1 HTTP/1.1\n",
+                            "GET /v1/keys?types=true HTTP/1.1\n");
         }
     }
 }

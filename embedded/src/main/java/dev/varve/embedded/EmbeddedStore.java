@@ -64,6 +64,9 @@ import org.jspecify.annotations.Nullable;
  * its value, fail with an exception that {@linkplain StoreException#isWrongType says so}. Ranges leave it out.
  * {@link #collections} lists these keys. Puts and deletes replace them like others.
  *
+ * <p>A server may also have stored strings above {@link StoreOptions#maxValueBytes}. Reads return them whole;
+ * {@link #valueLength} and {@link Cursor#longValueAhead} give their lengths before.
+ *
  * <p>Thread-safe. Callbacks, and the stages that depend on a future, run on one thread of the store, one after the
  * other. They may write with blocking methods, but must not wait for other callbacks.
  */
@@ -88,6 +91,7 @@ public final class EmbeddedStore extends Store {
 
     private EmbeddedStore(Path directory, StoreOptions options, Environment environment) {
         super(directory, options, environment);
+        reader().assembleWith(new ChunkReader(), options.maxValueBytes());
         try {
             this.sequencer = new LocalSequencer(this, reads);
         } catch (RuntimeException | Error e) {
@@ -288,7 +292,7 @@ public final class EmbeddedStore extends Store {
             try (Snapshot now = snapshot()) {
                 Stored stored = StoredKeys.of(now).key(key, -1, false);
                 Head head = Head.of(stored);
-                if (head != null) {
+                if (head != null && !head.isChunked()) {
                     throw WrongType.of(key, head.type());
                 } else if (stored == null) {
                     return absent;
@@ -314,8 +318,8 @@ public final class EmbeddedStore extends Store {
         try (Snapshot now = snapshot();
                 StoredCursor cursor = StoredKeys.of(now).keys(range, Order.ASCENDING, false)) {
             while (found.size() < limit && cursor.next()) {
-                if (cursor.isHead()) {
-                    Head head = Head.decode(cursor.value());
+                Head head = cursor.isHead() ? Head.decode(cursor.value()) : null;
+                if (head != null && !head.isChunked()) {
                     found.add(new StoredCollection(cursor.key(), head.type().text(), head.size(), cursor.revision()));
                 }
             }

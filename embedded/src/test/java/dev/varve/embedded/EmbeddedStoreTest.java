@@ -3,6 +3,7 @@ package dev.varve.embedded;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.varve.commands.LocalSequencer;
 import dev.varve.commands.Outcome;
@@ -17,9 +18,11 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.storage.Change;
 import dev.varve.storage.Changes;
+import dev.varve.storage.CompactedException;
 import dev.varve.storage.Cursor;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.Lookup;
 import dev.varve.storage.Order;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
@@ -35,6 +38,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
@@ -58,6 +62,7 @@ class EmbeddedStoreTest {
             .withLogRetentionBytes(64 << 20);
     private static final byte[] KEY = bytes("key");
     private static final byte[] OTHER = bytes("other");
+    private static final byte[] LARGE = bytes("large");
 
     private final SimulatedEnvironment machine = SimulatedEnvironment.create(1);
 
@@ -85,6 +90,10 @@ class EmbeddedStoreTest {
             write.add(new NewSet(key));
         }
         write.add(new Operation.Expire(OTHER, Expiry.in(60_000_000), Operation.Expire.Deadlines.ALWAYS, null));
+        storeAsServer(write);
+    }
+
+    private void storeAsServer(Write write) {
         try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment());
                 LocalSequencer sequencer = new LocalSequencer(store, Thread::startVirtualThread)) {
             CompletableFuture<Outcome> outcome = new CompletableFuture<>();
@@ -130,6 +139,101 @@ class EmbeddedStoreTest {
                             .applied())
                     .isTrue();
             assertThat(store.get(KEY)).isEqualTo(OTHER);
+        }
+    }
+
+    /** Stores a chunked string of zeros that ends with its key, and returns it. */
+    private byte[] storeChunked(String key, int length) {
+        storeSets(); // Raises the level.
+        storeAsServer(new Write().add(new Operation.WriteAt(bytes(key), length - key.length(), bytes(key))));
+        return bytes("\0".repeat(length - key.length()) + key);
+    }
+
+    @Test
+    void aChunkedStringIsReadWholeAsOfEachSnapshot() {
+        byte[] key = bytes("large");
+        byte[] value = storeChunked("large", 300_000);
+        try (EmbeddedStore store = open()) {
+            store.put(bytes("z"), KEY);
+            assertThat(store.reader().newest().find(key, false).isHead()).isTrue();
+            assertThat(store.get(key)).isEqualTo(value);
+            assertThat(store.valueLength(key)).isEqualTo(value.length);
+            assertThat(store.lookup(key)).isSameAs(Lookup.COLD);
+            assertThat(store.collection(key)).isNull();
+            Cursor all;
+            try (Snapshot before = store.snapshot()) {
+                store.deleteRange(KeyRange.all());
+                assertThat(before.get(key)).isEqualTo(value);
+                all = before.range(KeyRange.all(), Order.ASCENDING);
+                try (Cursor keys = before.keys(KeyRange.all(), Order.DESCENDING)) {
+                    assertThat(keys.next()).isTrue();
+                    assertThat(keys.next()).isTrue();
+                    assertThat(keys.key()).isEqualTo(key);
+                    assertThatThrownBy(keys::value).isInstanceOf(IllegalStateException.class);
+                    assertThat(keys.next()).isFalse();
+                }
+            }
+            store.compact();
+            try (all) {
+                assertThat(all.longValueAhead()).isEqualTo(value.length);
+                assertThat(all.hasBuffered()).isFalse();
+                assertThat(all.next()).isTrue();
+                assertThat(all.value()).isEqualTo(value);
+                assertThat(all.next()).isTrue();
+                assertThat(all.value()).isEqualTo(KEY);
+                assertThat(all.next()).isFalse();
+            }
+        }
+    }
+
+    @Test
+    void aCursorRepeatsAChunkedStringThatItCouldNotRead() {
+        storeSets();
+        byte[] value = bytes("x".repeat(300_000));
+        storeAsServer(new Write().add(new Operation.WriteAt(LARGE, 0, value)));
+        try (EmbeddedStore store = open();
+                Cursor all = store.range(KeyRange.all())) {
+            assertThat(all.longValueAhead()).isEqualTo(value.length);
+            machine.files().faults().failFrom(FaultPlan.kinds(Set.of(CallKind.READ)), 1, FaultPlan::inputOutputError);
+            assertThatThrownBy(all::next).isInstanceOf(StoreException.class);
+            machine.files().faults().heal();
+            assertThat(all.next()).isTrue();
+            assertThat(all.value()).isEqualTo(value);
+        }
+    }
+
+    @Test
+    void aChunkedStringExpires() {
+        storeChunked("large", 100_000);
+        storeAsServer(new Write()
+                .add(new Operation.Expire(LARGE, Expiry.in(60_000_000), Operation.Expire.Deadlines.ALWAYS, null)));
+        try (EmbeddedStore store = open()) {
+            store.stopSweeps();
+            assertThat(store.find(LARGE).deadlineMicros()).isPositive();
+            machine.clock().advance(Duration.ofSeconds(61));
+            assertThat(store.get(LARGE)).isNull();
+        }
+    }
+
+    @Test
+    void changesHaveAChunkedStringOnlyAtItsRevisionAndWithinTheValueLimit() {
+        storeChunked("large", 90_000);
+        byte[] value = storeChunked("large", 100_000);
+        System.arraycopy(LARGE, 0, value, 90_000 - LARGE.length, LARGE.length);
+        storeChunked("larger", 300_000);
+        try (EmbeddedStore store = EmbeddedStore.open(
+                        CheckedStore.DIRECTORY, OPTIONS.withMaxValueBytes(200_000), machine.environment());
+                Changes overtaken = store.changes(0, key -> key[0] == 'l')) {
+            long oldest = catchThrowableOfType(CompactedException.class, overtaken::next)
+                    .oldest();
+            assertThatThrownBy(overtaken::next).isInstanceOf(CompactedException.class);
+            assertThat(overtaken.position()).isEqualTo(oldest - 1);
+            try (Changes later = store.changes(oldest, key -> key[0] == 'l')) {
+                assertThat(later.next()).isTrue();
+                assertThat(((Change.Put) later.changes().getFirst()).value()).isEqualTo(value);
+                assertThatThrownBy(later::next).hasMessageContaining("maxValueBytes");
+            }
+            assertThat(store.get(bytes("larger"))).hasSize(300_000);
         }
     }
 

@@ -186,6 +186,14 @@ public final class ParameterText {
         return text.equals("true");
     }
 
+    /** Returns whether a watch reports the size of a large string, and not its value. */
+    public static boolean isSize(String name, String text) {
+        if (!text.equals("size") && !text.equals("value")) {
+            throw malformed(name, text, "Give " + name + "=size or " + name + "=value.");
+        }
+        return text.equals("size");
+    }
+
     private static int leadingDigits(String text) {
         int digits = 0;
         while (digits < text.length() && text.charAt(digits) >= '0' && text.charAt(digits) <= '9') {

@@ -28,6 +28,7 @@ public final class QueryParameters {
     public static final String KEYS_ONLY = "keys_only";
     public static final String COUNT_ONLY = "count_only";
     public static final String TYPES = "types";
+    public static final String LARGE = "large";
     public static final String ITEMS = "items";
     public static final String DELIMITER = "delimiter";
     public static final String DELIMITER64 = "delimiter64";

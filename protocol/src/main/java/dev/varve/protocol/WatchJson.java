@@ -49,6 +49,12 @@ public final class WatchJson {
         return line("{\"end\":{\"code\":\"" + code + (oldest == null ? "" : "\",\"oldest\":\"" + oldest) + "\"}}\n");
     }
 
+    /** Returns the last line of a watch that cannot report the value of a large string in the next revision. */
+    public static byte[] endAtLargeString(String revision) {
+        return line("{\"end\":{\"code\":\"compacted\",\"oldest\":\"" + revision + "\",\"detail\":\"A large string has"
+                + " changed again, or exceeds --max-value-bytes. Watch with large=size to get its size instead.\"}}\n");
+    }
+
     private static byte[] line(String json) {
         return json.getBytes(StandardCharsets.US_ASCII);
     }
@@ -77,7 +83,7 @@ public final class WatchJson {
         pieces.literal(CHANGE_END);
     }
 
-    /** Adds a change: a collection was created or changed. */
+    /** Adds a change: a collection or a large string was created or changed. */
     public void collection(byte[] key, String type, long size) {
         begin(PUT);
         pieces.shortMember(KEY, KEY64, key);

@@ -149,7 +149,6 @@ final class ClientPorts {
         served.addListener(syncs);
         loops.network().traffic().serve(served);
         ShardLogs logs = new ShardLogs(served, pool);
-        Watches watches = new Watches(logs);
         AuditLog audit = new AuditLog(() -> served.view().node(), environment.wallClock(), journal.events());
         BackupService backups = new BackupService(served, pool, audit, journal, environment);
         ClusterAdmin admin = new ClusterAdmin(served, audit);
@@ -173,8 +172,10 @@ final class ClientPorts {
         scripts.node().setStretches(reads.stretches());
         admin.quotas().start(environment, reads::noteIn);
         loops.repeat(admin.quotas()::look, QuotaAdmin.LOOK_MILLIS);
+        KeyValueService keys = new KeyValueService(reads);
+        Watches watches = new Watches(logs, keys);
         Services present = new Services(
-                new KeyValueService(reads),
+                keys,
                 watches,
                 waits,
                 admin,

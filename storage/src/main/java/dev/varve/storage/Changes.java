@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -26,11 +27,15 @@ public final class Changes implements AutoCloseable {
     private final AppliedWrites.Reader reader;
     private final Predicate<byte[]> keys;
     private final Predicate<byte[]> channels;
+    private final BiFunction<List<Event>, Long, List<Event>> withValues;
     private final Runnable openCheck;
     private final Function<IOException, StoreException> failure;
     private List<Event> events = List.of();
     private @Nullable Predicate<byte[]> rowKeys;
     private List<Row> rows = List.of();
+
+    /** The last write that was read, if the values of its chunked strings could not be read. */
+    private @Nullable Found unreported;
 
     /**
      * A row of the system keyspace that a write has put, for the modules of the server.
@@ -43,6 +48,7 @@ public final class Changes implements AutoCloseable {
     /**
      * @param keys accepts the keys whose changes are reported
      * @param channels accepts the channels whose messages are reported
+     * @param withValues completes the changes of a revision with the values of chunked strings
      * @param openCheck throws an exception if the store has been closed
      */
     Changes(
@@ -50,12 +56,14 @@ public final class Changes implements AutoCloseable {
             long after,
             Predicate<byte[]> keys,
             Predicate<byte[]> channels,
+            BiFunction<List<Event>, Long, List<Event>> withValues,
             Runnable openCheck,
             Function<IOException, StoreException> failure) {
         this.writes = writes;
         this.reader = writes.reader(after);
         this.keys = keys;
         this.channels = channels;
+        this.withValues = withValues;
         this.openCheck = openCheck;
         this.failure = failure;
     }
@@ -64,7 +72,7 @@ public final class Changes implements AutoCloseable {
      * Moves to the next write. Writes without a reported change are passed over.
      *
      * @return false if there is none yet; a later call may find one
-     * @throws CompactedException if the log no longer has the next write
+     * @throws CompactedException if the log no longer has the next write, or a large string that it has changed
      * @throws StoreException if the write cannot be read; it is not passed over
      */
     public boolean next() {
@@ -76,14 +84,16 @@ public final class Changes implements AutoCloseable {
      * reported. If it returns false, {@link #position} says how far it came.
      */
     public boolean next(int writesMax) {
-        Found found = new Found();
+        Found found = unreported == null ? new Found() : unreported;
         rows = List.of();
         for (int passed = 0; isNothing(found) && passed < writesMax; passed++) {
             if (!visitNext(found)) {
                 return false;
             }
         }
-        events = found.list;
+        unreported = found;
+        events = withValues.apply(found.list, reader.revision());
+        unreported = null;
         return !isNothing(found);
     }
 
@@ -161,10 +171,10 @@ public final class Changes implements AutoCloseable {
      */
     public boolean await(Duration timeout) throws InterruptedException {
         openCheck.run();
-        if (reader.revision() >= writes.revision()) {
+        if (position() >= writes.revision()) {
             writes.await(reader.revision(), writes.nanos() + timeout.toNanos());
         }
-        return reader.revision() < writes.revision();
+        return position() < writes.revision();
     }
 
     /**
@@ -318,7 +328,7 @@ public final class Changes implements AutoCloseable {
      * The revision up to which everything was reported: that of the current write, or of a later one without changes.
      */
     public long position() {
-        return reader.revision();
+        return reader.revision() - (unreported == null ? 0 : 1);
     }
 
     /**

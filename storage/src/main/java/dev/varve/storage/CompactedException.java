@@ -1,5 +1,7 @@
 package dev.varve.storage;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * The log no longer has the changes from which {@link Changes} should go on. A program that keeps a copy of the data
  * reads all of it again.
@@ -10,7 +12,7 @@ public final class CompactedException extends StoreException {
 
     private final long oldest;
 
-    CompactedException(String message, long oldest, Throwable cause) {
+    CompactedException(String message, long oldest, @Nullable Throwable cause) {
         super(Kind.COMPACTED, message, cause);
         this.oldest = oldest;
     }

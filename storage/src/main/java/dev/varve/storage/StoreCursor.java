@@ -7,7 +7,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** A cursor over a {@link RangeReader}. */
-final class StoreCursor implements StoredCursor {
+sealed class StoreCursor implements StoredCursor permits AssemblingCursor {
 
     private final RangeReader reader;
     private final Function<RangeItem, byte[]> values;
@@ -31,7 +31,7 @@ final class StoreCursor implements StoredCursor {
     public boolean next() {
         openCheck.run();
         try {
-            current = reader.next();
+            current = advance();
             return current != null;
         } catch (IOException e) {
             throw failure.apply(e);
@@ -42,7 +42,7 @@ final class StoreCursor implements StoredCursor {
     public int longValueAhead() {
         openCheck.run();
         try {
-            int length = reader.longValueAhead();
+            int length = lengthAhead();
             if (length > 0) {
                 current = null; // It may be a long one as well.
             }
@@ -50,6 +50,17 @@ final class StoreCursor implements StoredCursor {
         } catch (IOException e) {
             throw failure.apply(e);
         }
+    }
+
+    /** Returns the next entry, or null at the end. */
+    @Nullable
+    RangeItem advance() throws IOException {
+        return reader.next();
+    }
+
+    /** Returns the result of {@link #longValueAhead}. */
+    int lengthAhead() throws IOException {
+        return reader.longValueAhead();
     }
 
     private RangeItem current() {

@@ -16,6 +16,7 @@ import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
@@ -62,6 +63,12 @@ public final class StoreReader {
     private final AtomicBoolean closed;
     private final StoredKeys newest = new StoredKeyReader(this, null);
 
+    /** Null if a chunked string has no value here, like a collection. The server reads its chunks by itself. */
+    private volatile @Nullable ChunkedStrings chunked;
+
+    /** The limit for the chunked strings of one write in {@link Changes}. */
+    private volatile int changedBytesMax;
+
     /** @param closed true as soon as the store is being closed */
     StoreReader(Path directory, StateMachine state, StoreCounters counters, AtomicBoolean closed) {
         this.directory = directory;
@@ -74,6 +81,16 @@ public final class StoreReader {
     @SuppressWarnings("exports") // The state is exported to the modules of the server only.
     public static StoreReader of(Path directory, StateMachine state) {
         return new StoreReader(directory, state, new StoreCounters(), new AtomicBoolean());
+    }
+
+    /**
+     * Makes point reads, cursors and changes show chunked strings like others. Must be called before these are used.
+     *
+     * @param changedBytesMax the limit for the chunked strings of one write in {@link Changes}
+     */
+    public void assembleWith(ChunkedStrings strings, int changedBytesMax) {
+        this.changedBytesMax = changedBytesMax;
+        this.chunked = strings;
     }
 
     void requireOpen() {
@@ -157,11 +174,61 @@ public final class StoreReader {
         return new KeyCacheStats(figures.hits(), figures.misses(), figures.bytes());
     }
 
-    private static void requireString(boolean isHead) {
-        if (isHead) {
+    /** Returns the reader of a head's string, or throws if there is none. */
+    private ChunkedStrings requireString(byte[] head) {
+        ChunkedStrings strings = chunked;
+        if (strings == null || strings.length(head) < 0) {
             throw StoreException.wrongType(
-                    "the key holds a collection, which has no single value; read it with a Redis client");
+                    "the key holds a collection, which has no single value; read it with a Redis client"
+                            + (strings == null ? ". If it is a large string, open the store as an EmbeddedStore" : ""));
         }
+        return strings;
+    }
+
+    /** Reads as of a revision that the caller keeps registered. */
+    StoredKeys asOf(long revision) {
+        return new StoreSnapshot(this, revision, NONE, _ -> {}).stored();
+    }
+
+    /** Reads a key again in a snapshot, since a head and its chunks must be of one revision. */
+    private Lookup assembled(byte[] key) {
+        try (StoreSnapshot now = register(NONE)) {
+            Stored indexed = now.stored().find(key, false);
+            return indexed == null
+                    ? Lookup.ABSENT
+                    : new Lookup(Lookup.State.FOUND, now.getEntry(key), indexed.deadlineMicros());
+        }
+    }
+
+    /**
+     * Returns the changes of a write, with a put of the value in place of each chunked string.
+     *
+     * @throws CompactedException if such a string has changed again, or if they exceed the limit
+     */
+    private List<Event> withValues(List<Event> events, long revision) {
+        ChunkedStrings strings = chunked;
+        if (strings == null) {
+            return events;
+        }
+        List<Event> complete = new ArrayList<>(events);
+        long bytes = 0;
+        for (int i = 0; i < events.size(); i++) {
+            if (events.get(i) instanceof Event.Head(byte[] key, byte[] head) && strings.length(head) >= 0) {
+                bytes += strings.length(head);
+                try (StoreSnapshot now = register(NONE)) {
+                    Stored indexed = now.stored().find(key, false);
+                    if (indexed == null || indexed.revision() != revision || bytes > changedBytesMax) {
+                        throw new CompactedException(
+                                "the log has only a part of a large string of revision " + revision + ", which has"
+                                        + " changed again or exceeds maxValueBytes; read the keys again",
+                                revision,
+                                null);
+                    }
+                    complete.set(i, new Event.Plain(new Change.Put(key, strings.read(now.stored(), key, head))));
+                }
+            }
+        }
+        return complete;
     }
 
     /** The entry of a key, or null if there is none. */
@@ -175,7 +242,12 @@ public final class StoreReader {
             if (found == null || (found.deadlineMicros() != 0 && expired.test(key, found.deadlineMicros(), revision))) {
                 return null;
             }
-            requireString(found.attributes());
+            if (found.attributes()) {
+                ChunkedStrings strings = requireString(found.value());
+                return revision == NOW
+                        ? assembled(key).entry()
+                        : new Entry(key, strings.read(asOf(revision), key, found.value()), found.revision());
+            }
             return new Entry(key, found.value(), found.revision());
         } catch (IOException e) {
             throw failure(e);
@@ -196,7 +268,10 @@ public final class StoreReader {
                 return Lookup.COLD;
             }
             counters.read();
-            requireString(found != null && found.attributes());
+            if (found != null && found.attributes()) {
+                var _ = requireString(found.value());
+                return resident ? Lookup.COLD : assembled(key);
+            }
             return found == null
                     ? Lookup.ABSENT
                     : new Lookup(
@@ -223,8 +298,11 @@ public final class StoreReader {
 
     /** The length in bytes of the value of a key, or 0 if there is no such key. */
     public int valueLength(byte[] key) {
-        IndexEntry entry = indexEntry(key, false);
-        requireString(entry != null && entry.attributes());
+        IndexEntry entry = entry(Frames.USER, requireNonNull(key, "key"), NOW, false, IndexEntry::attributes);
+        if (entry != null && entry.attributes()) {
+            byte[] head = requireNonNull(entry.value());
+            return requireString(head).length(head);
+        }
         return entry == null ? 0 : entry.valueLength();
     }
 
@@ -256,7 +334,10 @@ public final class StoreReader {
      */
     Cursor range(KeyRange range, Order order, long revision, boolean withValues, Expired expired) {
         RangeReader entries = entries(Frames.USER, range, order, revision, withValues, expired);
-        return new StoreCursor(entries.withoutHeads(), RangeItem::value, this::requireOpen, this::failure);
+        ChunkedStrings strings = chunked;
+        return strings == null
+                ? new StoreCursor(entries.withoutHeadsAbove(-1), RangeItem::value, this::requireOpen, this::failure)
+                : new AssemblingCursor(entries, this, strings, withValues);
     }
 
     /** Walks all keys or rows of a range as of a registered revision. */
@@ -281,7 +362,7 @@ public final class StoreReader {
     }
 
     /** Reads the value of an entry that a cursor has found. It looks again, since the value may have moved. */
-    private byte[] value(int keyspace, byte[] key, long revision) {
+    byte[] value(int keyspace, byte[] key, long revision) {
         requireOpen();
         try {
             return requireNonNull(state.get(keyspace, key, revision, false), "a key of a registered revision is gone")
@@ -322,7 +403,8 @@ public final class StoreReader {
                     "the changes cannot begin behind revision " + after + ", since the last one is " + visible);
         }
         AppliedWrites writes = state.writes();
-        Changes changes = new Changes(writes, after, keys, channels, this::requireOpen, this::failure);
+        Changes changes =
+                new Changes(writes, after, keys, channels, this::withValues, this::requireOpen, this::failure);
         try {
             long oldest = writes.oldest();
             if (after < oldest) {
@@ -335,7 +417,7 @@ public final class StoreReader {
         }
     }
 
-    private StoreException failure(IOException e) {
+    StoreException failure(IOException e) {
         requireOpen(); // The read failed because the files are closed, not because they are damaged.
         if (e instanceof CorruptionException damage) {
             state.damages().met(damage);

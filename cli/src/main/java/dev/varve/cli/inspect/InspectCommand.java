@@ -369,7 +369,7 @@ public final class InspectCommand implements Callable<Integer> {
     }
 
     private static String marks(int marks, long deadlineMicros, long origin) {
-        return (marks == Frames.ATTRIBUTES ? ", head of a collection" : "")
+        return (marks == Frames.ATTRIBUTES ? ", head of a collection or chunked string" : "")
                 + (deadlineMicros == 0 ? "" : ", deadline " + time(deadlineMicros))
                 + (marks == Frames.INDEXED ? " (indexed)" : "")
                 + (origin == 0 ? "" : ", origin " + origin);

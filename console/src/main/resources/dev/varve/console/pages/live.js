@@ -15,12 +15,13 @@ function rowOf(change, number) {
   const [[kind, body]] = Object.entries(change);
   const key = member(body, 'key') ?? member(body, 'start') ?? NONE;
   const value = member(body, 'value');
+  const large = body.type === 'string';
   const [type, item] = TYPES[body.type] ?? [];
   const end = kind === 'deleteRange' && (member(body, 'end') ?? 'the last key');
   const detail = value?.slice(0, 80)
-    ?? (end ? `up to ${escaped(end)}` : type ? `${type}, ${plural(body.size, item)}` : '');
+    ?? (end ? `up to ${escaped(end)}` : large ? 'large string' : type ? `${type}, ${plural(body.size, item)}` : '');
   const text = (body.key ?? escaped(key)).toLowerCase();
-  return { number, time: Date.now(), kind, key, text, detail, bytes: value?.length };
+  return { number, time: Date.now(), kind, key, text, detail, bytes: large ? body.size : value?.length };
 }
 
 /** @param {Change} row */
@@ -57,6 +58,8 @@ export function show(view) {
   let revision;
   let [total, gap, drawing] = [0, 0, 0];
   let [paused, connected] = [false, false];
+  /** False after a refusal: during an upgrade, a gateway may choose a node that lacks `large=size`. */
+  let sizes = true;
   let connection = new AbortController();
 
   const prefixField = keyInput({ value: typed(prefix), placeholder: 'all keys' });
@@ -96,7 +99,7 @@ export function show(view) {
           rows.length < total && ` The latest ${count(rows.length)}${filter && ' that match'} are shown.`),
         rows.length ? changes(rows) : empty(total ? 'No change matches.' : 'Changes appear here as they happen.'),
         foldedCommands({
-          call: { path: 'v1/watch', query: { prefix: some(prefix) } },
+          call: { path: 'v1/watch', query: { prefix: some(prefix), large: 'size' } },
           varve: ['watch', ...prefixWords(prefix), '--after=now'],
         })]);
   }
@@ -126,10 +129,13 @@ export function show(view) {
     connection = new AbortController();
     const signal = AbortSignal.any([view.signal, connection.signal]);
     try {
-      return await watch({ prefix: some(prefix), after: revision, types: true }, signal, working, receive);
+      const query = { prefix: some(prefix), after: revision, types: true, large: sizes ? 'size' : undefined };
+      sizes = true;
+      return await watch(query, signal, working, receive);
     } catch (error) {
       if (signal.aborted) return null;
       if (error instanceof ApiError && error.status === 410) return lost();
+      sizes = !(error instanceof ApiError && error.status === 400);
       throw error;
     } finally {
       connected = false;

@@ -44,6 +44,7 @@ final class WatchHandler implements Watcher {
                             QueryParameters.PREFIX64,
                             QueryParameters.AFTER,
                             QueryParameters.TYPES,
+                            QueryParameters.LARGE,
                             QueryParameters.HEARTBEAT,
                             QueryParameters.TIMEOUT));
 
@@ -57,6 +58,7 @@ final class WatchHandler implements Watcher {
     private final Request request;
     private final boolean fromNow;
     private final boolean withTypes;
+    private final boolean takesSizes;
     private final long heartbeatNanos;
 
     /** Null until the watch begins, and after its end. */
@@ -85,11 +87,17 @@ final class WatchHandler implements Watcher {
     private long checkedNanos;
 
     private WatchHandler(
-            HttpConnection connection, Request request, boolean fromNow, boolean withTypes, long heartbeatNanos) {
+            HttpConnection connection,
+            Request request,
+            boolean fromNow,
+            boolean withTypes,
+            boolean takesSizes,
+            long heartbeatNanos) {
         this.connection = connection;
         this.request = request;
         this.fromNow = fromNow;
         this.withTypes = withTypes;
+        this.takesSizes = takesSizes;
         this.heartbeatNanos = heartbeatNanos;
     }
 
@@ -99,9 +107,12 @@ final class WatchHandler implements Watcher {
         String text = parameters.query().optionalText(QueryParameters.HEARTBEAT);
         Duration heartbeat = text == null ? HEARTBEAT : ParameterText.heartbeat(QueryParameters.HEARTBEAT, text);
         boolean withTypes = parameters.flag(QueryParameters.TYPES);
+        String large = parameters.query().optionalText(QueryParameters.LARGE);
+        boolean takesSizes = large != null && ParameterText.isSize(QueryParameters.LARGE, large);
         long deadline = parameters.deadlineNanos();
         return (connection, request, body) -> {
-            WatchHandler handler = new WatchHandler(connection, request, after == null, withTypes, heartbeat.toNanos());
+            WatchHandler handler =
+                    new WatchHandler(connection, request, after == null, withTypes, takesSizes, heartbeat.toNanos());
             if (!connection.reader().growLease(WatchPiece.BYTES_MAX)) {
                 connection.fail(
                         request,
@@ -130,6 +141,11 @@ final class WatchHandler implements Watcher {
     @Override
     public long nowNanos() {
         return connection.loop().now();
+    }
+
+    @Override
+    public boolean takesSizes() {
+        return takesSizes;
     }
 
     @Override
@@ -296,7 +312,7 @@ final class WatchHandler implements Watcher {
         }
         WatchLines encoder = lines == null ? new WatchLines(incarnation(), withTypes) : lines;
         lines = encoder;
-        if (!inLine) {
+        if (!inLine && !open.holdsValues()) {
             connection.reader().releaseLease(); // A request that holds memory must not wait for more.
             connection
                     .reader()
@@ -376,22 +392,29 @@ final class WatchHandler implements Watcher {
             connection.takeNoMore();
         }
         switch (known.kind()) {
-            case COMPACTED -> end("compacted", token(known.oldest()));
-            case NOT_ALLOWED, UNAUTHENTICATED -> end("not-allowed", null);
-            case NO_LEADER -> end("no-leader", null);
-            default -> end("shutting-down", null); // Another node may go on.
+            case COMPACTED ->
+                end(
+                        watch != null && watch.hasMissedValue()
+                                ? WatchJson.endAtLargeString(token(known.oldest()))
+                                : WatchJson.end("compacted", token(known.oldest())));
+            case NOT_ALLOWED, UNAUTHENTICATED -> end("not-allowed");
+            case NO_LEADER -> end("no-leader");
+            default -> end("shutting-down"); // Another node may go on.
         }
     }
 
     /** The server is closing. */
     void finish() {
         if (watch != null) {
-            end("shutting-down", null);
+            end("shutting-down");
         }
     }
 
-    private void end(String code, @Nullable String oldest) {
-        byte[] line = WatchJson.end(code, oldest);
+    private void end(String code) {
+        end(WatchJson.end(code, null));
+    }
+
+    private void end(byte[] line) {
         if (onPool) {
             lastLine = line;
         } else {

@@ -29,7 +29,7 @@ final class WatchLines {
 
         @Override
         public void collection(byte[] key, KeyType type, long size) {
-            if (withTypes) {
+            if (withTypes || type == KeyType.STRING) {
                 json.collection(key, type.text(), size);
             } else {
                 json.delete(key); // Clients that know only strings must drop their copy of the key.

@@ -13,6 +13,7 @@ import dev.varve.storage.Event;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
@@ -27,6 +28,9 @@ import org.jspecify.annotations.Nullable;
  * Reads the logs for a watch that is behind. The root's log has its writes in order. Those of shards go through a
  * {@link MergedWatch}, which only notes where a large write is. That is read again when its turn has come, record by
  * record. One thread at a time uses a backlog.
+ *
+ * <p>A line that has begun cannot be taken back. So the {@link ChunkedValues} of a write are read before its first
+ * change is handed out. A write of several records is scanned for chunked strings first.
  */
 final class Backlog implements AutoCloseable {
 
@@ -44,16 +48,26 @@ final class Backlog implements AutoCloseable {
 
     private final ShardLogs logs;
     private final FairBudget memory;
+    private final Watch watch;
     private final Tenant tenant;
     private final KeyRange keys;
     private final ShardFeeds feeds;
     private final RecordEvents found = new RecordEvents(key -> true);
 
-    /** Reads the first of the {@link #line}, if that is large. */
+    /** Reads the first of the {@link #line} or of the {@link #unscanned} parts, if that is large. */
     private final ShardFeeds large;
 
     /** The parts of the next write that were not handed out yet. */
     private final Deque<Part> line = new ArrayDeque<>();
+
+    /** The parts of the next write that may have further chunked strings. */
+    private final Deque<Part> unscanned = new ArrayDeque<>();
+
+    /** The chunked strings of the next or current write; null if it needs none. */
+    private @Nullable ChunkedValues values;
+
+    /** The memory for a record of that write. */
+    private long recordBytes;
 
     /** Null until the log of a shard is read. */
     private @Nullable MergedWatch merge;
@@ -69,12 +83,13 @@ final class Backlog implements AutoCloseable {
     private boolean dry;
 
     /** @param wake is called, on any thread, when there may be more after {@link #fetch} */
-    Backlog(ShardLogs logs, FairBudget memory, Tenant tenant, KeyRange keys, long position, Runnable wake) {
+    Backlog(ShardLogs logs, FairBudget memory, Watch watch, Runnable wake) {
         this.logs = logs;
         this.memory = memory;
-        this.tenant = tenant;
-        this.keys = keys;
-        this.position = position;
+        this.watch = watch;
+        this.tenant = watch.tenant();
+        this.keys = watch.keys();
+        this.position = watch.position();
         this.feeds = new ShardFeeds(logs, tenant, Interest.Kind.CHANGES, () -> Stream.of(keys), wake);
         this.large = feeds.sibling(tenant);
         feeds.addRange(keys, position);
@@ -98,30 +113,37 @@ final class Backlog implements AutoCloseable {
     /** See {@link Watch#bytesAhead}. */
     int bytesAhead() {
         ShardFeed root = root();
-        if (root != null) {
+        if (root == null) {
+            search();
+            searched = true;
+        } else if (values == null) {
             root.refresh();
             return root.bytesAhead();
         }
-        search();
-        searched = true;
-        long bytes = line.stream()
+        long bytes = values == null ? recordBytes(line) : recordBytes + (unscanned.isEmpty() ? values.bytes() : 0);
+        return holdsValues() ? 0 : Math.clamp(bytes, 0, Integer.MAX_VALUE);
+    }
+
+    private static long recordBytes(Collection<Part> parts) {
+        return parts.stream()
                 .mapToLong(part -> part.events() == null ? part.bytes() : 0)
                 .max()
                 .orElse(0);
-        return Math.clamp(bytes, 0, Integer.MAX_VALUE);
     }
 
     /** See {@link Watch#next}. */
     @Nullable
     WatchedWrite next() {
         ShardFeed root = root();
-        if (root != null) {
-            return nextOf(root);
-        }
-        if (!searched) {
+        if (root == null && !searched) {
             search();
         }
         searched = false;
+        if (values != null && !prepare(values)) {
+            return null;
+        } else if (root != null) {
+            return nextOf(root);
+        }
         return line.isEmpty() ? null : nextOfLine();
     }
 
@@ -133,12 +155,75 @@ final class Backlog implements AutoCloseable {
             List<Event> events = found.take();
             position = root.position();
             if (!dry && (!events.isEmpty() || (withinWrite && !root.isWithinWrite()))) {
+                if (values == null && needsPreparing(root, events)) {
+                    goBack(root, events);
+                    return null;
+                }
                 withinWrite = root.isWithinWrite();
-                return new WatchedWrite(root.revision(), events, withinWrite);
+                return handOut(root.revision(), events);
             }
         }
         dry &= root() != null;
         return null;
+    }
+
+    private WatchedWrite handOut(long revision, List<Event> events) {
+        List<Event> complete = values == null ? events : values.insertInto(events);
+        values = withinWrite ? values : null;
+        return new WatchedWrite(revision, complete, withinWrite);
+    }
+
+    // ---- Preparing the values of chunked strings ----
+
+    private boolean needsPreparing(ShardFeed feed, List<Event> events) {
+        return !watch.takesSizes() && (feed.isWithinWrite() || ChunkedValues.areIn(events));
+    }
+
+    /** Puts the root's feed before the write of its last record, so that no record is held while memory is awaited. */
+    private void goBack(ShardFeed root, List<Event> events) {
+        long revision = root.revision();
+        long bytes = bytes(root, events);
+        position = revision - 1;
+        beginPreparing(
+                List.of(new Part(source(root), revision, revision, root.isWithinWrite() ? null : events, bytes, true)),
+                bytes);
+        feeds.add(Descriptor.ROOT, root.keys(), position);
+        feeds.all().forEach(ShardFeed::refresh); // From now on, the new feed keeps the log.
+        root.close();
+    }
+
+    private void beginPreparing(Collection<Part> parts, long bytes) {
+        recordBytes = bytes;
+        for (Part part : parts) {
+            if (part.mayHaveChunked()) {
+                values = values == null ? watch.valuesOf(part.commitRevision()) : values;
+                if (part.events() == null) {
+                    unscanned.add(part);
+                } else {
+                    values.note(part.events(), part.revision());
+                }
+            }
+        }
+    }
+
+    /** Takes one step, and returns whether the write can be handed out. */
+    private boolean prepare(ChunkedValues wanted) {
+        dry = false;
+        Part part = unscanned.peek();
+        if (part == null) {
+            return wanted.fetch();
+        }
+        wanted.note(Objects.requireNonNullElse(nextOfLarge(unscanned), List.of()), part.revision());
+        return false;
+    }
+
+    boolean isPreparing() {
+        return values != null;
+    }
+
+    /** See {@link Watch#holdsValues}. */
+    boolean holdsValues() {
+        return values != null && values.hasStarted();
     }
 
     // ---- Finding the next write of shards ----
@@ -171,6 +256,7 @@ final class Backlog implements AutoCloseable {
             }
             line.addAll(merged.poll(settled));
             if (!line.isEmpty()) {
+                beginPreparing(line, recordBytes(line));
                 break;
             }
             position = merged.position();
@@ -192,15 +278,25 @@ final class Backlog implements AutoCloseable {
         return new Source(feed.shard(), feed.keys());
     }
 
+    /** Returns the memory for a record of the write whose changes a feed has just shown. */
+    private static long bytes(ShardFeed feed, List<Event> events) {
+        return Math.max(WatchedWrite.bytes(events), feed.isWithinWrite() ? RECORD_BYTES : 0);
+    }
+
     private boolean read(ShardFeed feed, MergedWatch merged) {
         boolean read = feed.next(found);
         List<Event> events = found.take();
         if (!events.isEmpty()) {
-            long bytes = Math.max(WatchedWrite.bytes(events), feed.isWithinWrite() ? RECORD_BYTES : 0);
+            long bytes = bytes(feed, events);
             long bytesMax = Math.max(mergeBytes, WatchedWrite.BYTES_MAX)
                     / (1 + feeds.all().size());
             merged.add(new Part(
-                    source(feed), feed.commitRevision(), feed.revision(), bytes <= bytesMax ? events : null, bytes));
+                    source(feed),
+                    feed.commitRevision(),
+                    feed.revision(),
+                    bytes <= bytesMax ? events : null,
+                    bytes,
+                    needsPreparing(feed, events)));
             feed.skipWrite();
         }
         return read;
@@ -219,7 +315,7 @@ final class Backlog implements AutoCloseable {
         List<Event> events = new ArrayList<>();
         dry = false;
         if (withinWrite && line.getFirst().events() == null) { // By now the caller has the memory for it.
-            events = nextOfLarge(line.getFirst());
+            events = nextOfLarge(line);
             if (events == null) {
                 return null;
             }
@@ -231,10 +327,12 @@ final class Backlog implements AutoCloseable {
         withinWrite = !line.isEmpty();
         position = withinWrite ? position : revision;
         logs.answered(revision);
-        return new WatchedWrite(revision, events, withinWrite);
+        return handOut(revision, events);
     }
 
-    private @Nullable List<Event> nextOfLarge(Part part) {
+    /** Reads the next record of the first part, and removes that part after its last record. */
+    private @Nullable List<Event> nextOfLarge(Deque<Part> parts) {
+        Part part = parts.getFirst();
         if (large.all().isEmpty()) {
             large.add(part.source().shard(), part.source().keys(), part.revision() - 1);
         }
@@ -243,7 +341,7 @@ final class Backlog implements AutoCloseable {
         dry = !feed.next(found);
         if (feed.position() >= part.revision()) {
             large.close();
-            line.removeFirst();
+            parts.removeFirst();
         }
         return dry ? null : found.take();
     }
@@ -257,11 +355,13 @@ final class Backlog implements AutoCloseable {
      * @return whether the caller must wait until it is woken
      */
     boolean fetch(long wanted) {
-        if (!dry || !logs.isSharded()) {
+        if (values != null && values.isReading()) {
+            return true;
+        } else if (!dry || !logs.isSharded()) {
             return false;
         }
         dry = false;
-        if (!line.isEmpty()) {
+        if (!line.isEmpty() || !unscanned.isEmpty()) {
             large.fetch();
             return true;
         }

@@ -10,9 +10,10 @@ public interface ChangeVisitor {
     void put(byte[] key, byte[] value);
 
     /**
-     * A collection was created or changed.
+     * A collection was created or changed; or a chunked string, if the watcher {@linkplain Watcher#takesSizes takes
+     * its size}.
      *
-     * @param size the number of its members afterwards
+     * @param size the number of its members or bytes afterwards
      */
     void collection(byte[] key, KeyType type, long size);
 

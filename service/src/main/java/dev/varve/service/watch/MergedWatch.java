@@ -40,13 +40,15 @@ final class MergedWatch {
      * @param revision the revision of the write in that shard
      * @param events null if they are too large, and must be read again
      * @param bytes the memory of the changes, or of the largest record that has them
+     * @param mayHaveChunked false if the changes are known to need no value of a chunked string
      */
     record Part(
             Source source,
             long commitRevision,
             long revision,
             @Nullable List<Event> events,
-            long bytes) {
+            long bytes,
+            boolean mayHaveChunked) {
 
         private long heldBytes() {
             return PART_BYTES + (events == null ? 0 : bytes);

@@ -1,9 +1,11 @@
 package dev.varve.service.watch;
 
+import dev.varve.commands.operations.Operation;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
+import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
@@ -31,6 +33,8 @@ public final class Watch {
     private final KeyRange keys;
     private final Tenant tenant;
     private final long openedNanos;
+    private final boolean takesSizes;
+    private volatile boolean missedValue;
 
     /** Also used by the thread that calls {@link #next}. */
     private volatile Caller caller;
@@ -82,6 +86,7 @@ public final class Watch {
         this.position = position;
         this.readsFirst = readsFirst;
         this.openedNanos = watcher.nowNanos();
+        this.takesSizes = watcher.takesSizes();
     }
 
     byte[] prefix() {
@@ -139,7 +144,7 @@ public final class Watch {
     private Backlog reader() {
         Backlog reader = backlog;
         if (reader == null) {
-            reader = all.backlog(this, this::wakeSoon);
+            reader = all.backlog(this, () -> later(this::wake));
             backlog = reader;
         }
         return reader;
@@ -153,8 +158,8 @@ public final class Watch {
     }
 
     /**
-     * Returns whether {@link #next} would find nothing now, because the watch needs another node, or a shard must
-     * settle a write. {@link Watcher#behind} is then called when it may go on. Without shards this is never so.
+     * Returns whether {@link #next} would find nothing now, because the watch needs another node or the value of a
+     * chunked string, or a shard must settle a write. {@link Watcher#behind} is then called when it may go on.
      */
     public boolean waits() {
         waiting = waiting
@@ -167,15 +172,16 @@ public final class Watch {
         return state == State.JOINING && readUntil == WatchFeeder.LATER;
     }
 
-    private void wakeSoon() {
+    /** Runs a task on the thread of the watcher. For any thread. */
+    void later(Runnable task) {
         try {
-            watcher.thread().execute(this::wake);
+            watcher.thread().execute(task);
         } catch (RejectedExecutionException e) {
             // The server has closed the connections.
         }
     }
 
-    private void wake() {
+    void wake() {
         if (waiting && state != State.CLOSED) {
             waiting = false;
             watcher.behind();
@@ -188,6 +194,9 @@ public final class Watch {
      * @return false if the watch must read some more before, or {@linkplain #waits wait}, and call this again
      */
     public boolean join() {
+        if (backlog != null && backlog.isPreparing()) {
+            return false;
+        }
         if (state == State.BEHIND && !readsFirst && position >= behindUntil) {
             readUntil = all.join(this, ++ticket);
             state = readUntil < 0 ? State.BEHIND : State.JOINING;
@@ -224,6 +233,37 @@ public final class Watch {
         }
     }
 
+    // ---- Chunked strings ----
+
+    boolean takesSizes() {
+        return takesSizes;
+    }
+
+    ChunkedValues valuesOf(long revision) {
+        return new ChunkedValues(this, revision, all.valueBytesMax());
+    }
+
+    /** Reads keys with the rights of the client, unless the watch has ended. */
+    void read(List<Operation> operations, ResultsReader reader) {
+        if (state != State.CLOSED) {
+            all.read(caller, operations, reader);
+        }
+    }
+
+    /** Returns whether the next write already uses the memory of {@link #bytesAhead}, which must then stay reserved. */
+    public boolean holdsValues() {
+        return backlog != null && backlog.holdsValues();
+    }
+
+    void missValue() {
+        missedValue = true;
+    }
+
+    /** Returns whether {@link #next} has failed for the value of a chunked string, and not for the log. */
+    public boolean hasMissedValue() {
+        return missedValue;
+    }
+
     // ---- Keeping up ----
 
     /**
@@ -239,7 +279,8 @@ public final class Watch {
                 leave();
             }
         } else if (state == State.KEEPS_UP && write.revision() > position) {
-            if (write.bytes() <= WatchedWrite.BYTES_MAX && isAllowed() && watcher.changed(write)) {
+            boolean isReady = write.bytes() <= WatchedWrite.BYTES_MAX && (takesSizes || !write.hasChunked());
+            if (isReady && isAllowed() && watcher.changed(write)) {
                 position = write.revision();
                 return true;
             }

@@ -378,7 +378,7 @@ final class WatchFeeder implements AutoCloseable {
         long bytes = WatchedWrite.bytes(events);
         unsettledBytes -= merge.bytes();
         merge.add(new MergedWatch.Part(
-                new MergedWatch.Source(feed.shard(), feed.keys()), revision, feed.revision(), events, bytes));
+                new MergedWatch.Source(feed.shard(), feed.keys()), revision, feed.revision(), events, bytes, true));
         boolean isHeavy = unsettledBytes + merge.bytes() > UNSETTLED_BYTES_MAX
                 && merge.bytes() >= unsettledBytes / unsettled.size();
         if (isHeavy || merge.hasDropped() || bytes > WatchedWrite.BYTES_MAX) {

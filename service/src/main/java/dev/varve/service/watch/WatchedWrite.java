@@ -24,6 +24,7 @@ public final class WatchedWrite {
     private final long revision;
     private final List<Event> events;
     private final boolean continues;
+    private final boolean hasChunked;
 
     /** The encoded forms without and with types, which the first watch creates for all. */
     private volatile byte @Nullable [] encoded;
@@ -34,6 +35,7 @@ public final class WatchedWrite {
         this.continues = continues;
         this.revision = revision;
         this.events = events;
+        this.hasChunked = ChunkedValues.areIn(events);
     }
 
     /** The part of a write that concerns a prefix; null if there is none. */
@@ -113,6 +115,11 @@ public final class WatchedWrite {
     /** Returns whether {@link Watch#next} has more of this write. */
     public boolean continues() {
         return continues;
+    }
+
+    /** Returns whether it has only the size of a chunked string. */
+    boolean hasChunked() {
+        return hasChunked;
     }
 
     /** The number of changes. */

@@ -17,6 +17,11 @@ public interface Watcher {
     /** The time on the ticker of the server. */
     long nowNanos();
 
+    /** Returns whether the client takes the size of a chunked string in place of its value. */
+    default boolean takesSizes() {
+        return false;
+    }
+
     /** The watch cannot begin. */
     void refused(ServiceException failure);
 

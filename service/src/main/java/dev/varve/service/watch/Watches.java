@@ -1,19 +1,27 @@
 package dev.varve.service.watch;
 
+import dev.varve.commands.Consistency;
+import dev.varve.commands.operations.Operation;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
 import dev.varve.service.RangeQuery;
 import dev.varve.service.ReadPool;
+import dev.varve.service.ReadTerms;
+import dev.varve.service.ResultsReader;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
+import dev.varve.service.SizeLimits;
 import dev.varve.service.feeds.ShardFeed;
 import dev.varve.service.feeds.ShardLogs;
+import dev.varve.service.routing.KeyValueService;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -24,7 +32,11 @@ public final class Watches implements AutoCloseable {
 
     private static final Logger logger = LoggerFactory.getLogger(Watches.class);
 
+    /** The time limit for the read of a chunked string. */
+    private static final long READ_NANOS = TimeUnit.SECONDS.toNanos(15);
+
     private final ShardLogs logs;
+    private final KeyValueService values;
     private final ServedStore served;
     private final ReadPool pool;
     private final WatchFeeder feeder;
@@ -34,7 +46,9 @@ public final class Watches implements AutoCloseable {
     /** The writes that watches which are behind have read, and that their shards have not settled. */
     private final FairBudget unsettled = new FairBudget(8 << 20, 4 << 20);
 
-    public Watches(ShardLogs logs) {
+    /** @param values reads chunked strings, of which the log has only parts */
+    public Watches(ShardLogs logs, KeyValueService values) {
+        this.values = values;
         this.logs = logs;
         this.served = logs.served();
         this.pool = logs.pool();
@@ -182,7 +196,21 @@ public final class Watches implements AutoCloseable {
 
     /** Returns a reader of the logs for a watch that is behind. */
     Backlog backlog(Watch watch, Runnable wake) {
-        return new Backlog(logs, unsettled, watch.tenant(), watch.keys(), watch.position(), wake);
+        return new Backlog(logs, unsettled, watch, wake);
+    }
+
+    /** Returns the limit for the chunked strings of one line. */
+    int valueBytesMax() {
+        return SizeLimits.of(store()).valueBytesMax();
+    }
+
+    /** Reads a state that has every write which a watch has seen. */
+    void read(Caller caller, List<Operation> operations, ResultsReader reader) {
+        values.read(
+                caller,
+                operations,
+                new ReadTerms(Consistency.LINEARIZABLE, null, null, logs.nanos() + READ_NANOS),
+                reader);
     }
 
     /** The failure of a watch that reads the log. Where the log is damaged, it cannot go on. */

@@ -42,8 +42,8 @@ class MergedWatchTest {
         /** Appends a write. A commit revision of 0 stands for its own. */
         long write(long floor, long commitRevision) {
             revision = Math.max(revision, floor) + 1;
-            Part part =
-                    new Part(source, commitRevision == 0 ? revision : commitRevision, revision, List.of(), PART_BYTES);
+            Part part = new Part(
+                    source, commitRevision == 0 ? revision : commitRevision, revision, List.of(), PART_BYTES, false);
             log.add(new Entry(part, prepared.isEmpty() ? revision : prepared.firstKey()));
             return revision;
         }

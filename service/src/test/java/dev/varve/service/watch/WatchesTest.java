@@ -19,6 +19,7 @@ import dev.varve.service.ReadPool;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
 import dev.varve.service.feeds.ShardLogs;
+import dev.varve.service.routing.KeyValueService;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
@@ -89,6 +90,11 @@ class WatchesTest {
         public void progress() {}
     }
 
+    private static Watches watches(ServedStore served) {
+        ShardLogs logs = logs(served);
+        return new Watches(logs, new KeyValueService(served, logs.pool()));
+    }
+
     private static ShardLogs logs(ServedStore served) {
         return new ShardLogs(served, new ReadPool(Runnable::run, 1));
     }
@@ -112,7 +118,7 @@ class WatchesTest {
         CountDownLatch reads = new CountDownLatch(1);
         CountDownLatch fails = new CountDownLatch(1);
         try (ServedStore served = new StandaloneStore(Store.open(data, StoreOptions.defaults()), "a", Runnable::run);
-                Watches watches = new Watches(logs(served));
+                Watches watches = watches(served);
                 WatchFeeder feeder = new WatchFeeder(logs(unreadable(served, reads, fails)))) {
             Caller caller = new AccessControl(served, AUDIT, null, false, false)
                     .caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
@@ -145,7 +151,7 @@ class WatchesTest {
         AtomicBoolean stopped = new AtomicBoolean();
         Store store = Store.open(data, StoreOptions.defaults());
         try (ServedStore served = new StandaloneStore(store, "a", Runnable::run);
-                Watches watches = new Watches(logs(served))) {
+                Watches watches = watches(served)) {
             Caller caller = new AccessControl(served, AUDIT, null, false, false)
                     .caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
             CompletableFuture<Void> writer = CompletableFuture.runAsync(() -> {
@@ -173,7 +179,7 @@ class WatchesTest {
     void aWatchThatCatchesUpReadsNoWriteAfterTheLossOfItsRight(@TempDir Path data) {
         Store store = Store.open(data, StoreOptions.defaults());
         try (ServedStore served = new StandaloneStore(store, "a", Runnable::run);
-                Watches watches = new Watches(logs(served))) {
+                Watches watches = watches(served)) {
             Caller caller = new AccessControl(served, AUDIT, null, false, false)
                     .caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
             byte[] key = {'k'};
@@ -227,7 +233,7 @@ class WatchesTest {
             }
         }
         try (ServedStore served = new StandaloneStore(store, "a", Runnable::run);
-                Watches watches = new Watches(logs(served))) {
+                Watches watches = watches(served)) {
             AccessControl access = new AccessControl(served, AUDIT, null, false, false);
             List<Keeping> clients = new ArrayList<>();
             for (byte i = 0; i <= 100; i++) {

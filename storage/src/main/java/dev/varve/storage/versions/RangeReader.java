@@ -34,7 +34,7 @@ public final class RangeReader implements Closeable {
     private static final int MAX_CHUNK_ENTRIES = 512;
 
     /** A chunk ends at this size. A value that is longer is not read ahead: it is the first one of its own chunk. */
-    private static final int CHUNK_BYTES = 256 << 10;
+    public static final int CHUNK_BYTES = 256 << 10;
 
     /** A reader that passes so many deleted rows, or a run of so many keys, in the active memtable asks for a flush. */
     private static final int UNFLUSHED_DELETES_MAX = 4096;
@@ -75,7 +75,7 @@ public final class RangeReader implements Closeable {
     private int chunkEntries;
     private Predicate<RangeItem> expired = item -> false;
     private Consumer<IOException> onFailure = failure -> {};
-    private boolean hidesHeads;
+    private int headBytesMax = Integer.MAX_VALUE;
 
     /** The deletes in the active memtable that count toward {@link #UNFLUSHED_DELETES_MAX}. */
     private int unflushedDeletes;
@@ -142,9 +142,9 @@ public final class RangeReader implements Closeable {
         return this;
     }
 
-    /** Skips the entries whose values have attributes. */
-    public RangeReader withoutHeads() {
-        hidesHeads = true;
+    /** Skips the entries whose values have attributes, and more than this many bytes. */
+    public RangeReader withoutHeadsAbove(int bytes) {
+        headBytesMax = bytes;
         return this;
     }
 
@@ -162,11 +162,23 @@ public final class RangeReader implements Closeable {
      * @throws IOException if the entry cannot be read; each further call tries again
      */
     public @Nullable RangeItem next() throws IOException {
+        RangeItem item = peek();
+        given += item == null ? 0 : 1;
+        return item;
+    }
+
+    /** Like {@link #next}, but stays before the entry. */
+    public @Nullable RangeItem peek() throws IOException {
         requireOpen();
         if (given == chunk.size() && !exhausted) {
             fill(false);
         }
-        return given < chunk.size() ? chunk.get(given++) : null;
+        return buffered();
+    }
+
+    /** Returns the next entry if it was read already; otherwise null. */
+    public @Nullable RangeItem buffered() {
+        return given < chunk.size() ? chunk.get(given) : null;
     }
 
     /**
@@ -461,7 +473,7 @@ public final class RangeReader implements Closeable {
         if (!IndexKey.isRow(key, length)) {
             unflushedDeletes = 0;
         }
-        if (hidesHeads && entry.attributes()) {
+        if (entry.attributes() && entry.valueLength() > headBytesMax) {
             return 0;
         }
         RangeItem item = new RangeItem(key, length, entry);

@@ -1,0 +1,28 @@
+package dev.varve.embedded;
+
+import dev.varve.commands.collections.Head;
+import dev.varve.commands.collections.KeyRows;
+import dev.varve.commands.operations.ChunkedString;
+import dev.varve.storage.ChunkedStrings;
+import dev.varve.storage.StoredKeys;
+
+/** Reads the strings that a server has stored in chunks. */
+final class ChunkReader implements ChunkedStrings {
+
+    @Override
+    public int headBytesMax() {
+        return Head.CHUNKED_BYTES_MAX;
+    }
+
+    @Override
+    public int length(byte[] head) {
+        Head decoded = Head.decode(head);
+        return decoded.isChunked() ? ChunkedString.length(decoded.fields()) : -1;
+    }
+
+    @Override
+    public byte[] read(StoredKeys snapshot, byte[] key, byte[] head) {
+        ChunkedString string = new ChunkedString(KeyRows.reading(snapshot, key, Head.decode(head)));
+        return string.read(0, string.length());
+    }
+}
