@@ -118,9 +118,16 @@ abstract class DownloadCases {
     }
 
     @Test
-    void streamedRepliesKeepTheirPlaceInAPipeline() throws IOException {
+    void longRepliesKeepTheirPlaceInAPipeline() throws IOException {
         String value = random(MIB + 100);
+        redis("SET", "k", value);
+        assertPipeline(value);
         chunk("k", value);
+        assertPipeline(value);
+    }
+
+    private void assertPipeline(String value) throws IOException {
+        redis("DEL", "n");
         try (RedisSocket client = connect()) {
             client.sendAll(Stream.of("INCR n", "GET k", "PING", "GETRANGE k 7 -9", "INCR n", "DEL k", "GET k")
                     .map(line -> List.of(line.split(" ")))
