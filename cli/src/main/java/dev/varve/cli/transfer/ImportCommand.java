@@ -228,6 +228,9 @@ public final class ImportCommand implements Callable<Integer> {
         boolean isDone = end == null || end.finish(result, losses::add);
         isDone &= leaveOut.report(console, losses);
         if (!isDone || result.refused() > 0 || !items.isWhole()) {
+            if (end != null) {
+                end.warnOfRepetition();
+            }
             return ExitCode.FAILED;
         } else if (end != null) {
             end.recordSuccess();

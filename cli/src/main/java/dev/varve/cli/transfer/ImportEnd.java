@@ -40,6 +40,9 @@ final class ImportEnd implements AutoCloseable {
     /** Null for a file. */
     private final @Nullable StoredReplicas replicas;
 
+    /** True if the source has replicas, and the target has refused to store them. */
+    private boolean forgetsReplicas;
+
     private int libraries;
 
     /** The number of surplus keys; null if they were not counted. */
@@ -61,13 +64,14 @@ final class ImportEnd implements AutoCloseable {
     }
 
     /** An import without {@code --follow} needs no right to the state of moves, so a refusal only warns. */
-    private static StoredReplicas rememberReplicas(MoveContext move, RedisSource redis) {
+    private StoredReplicas rememberReplicas(MoveContext move, RedisSource redis) {
         StoredReplicas replicas = new StoredReplicas(
                 move.client(), move.port(), move.outage(), move.scope().mapping(), redis.promotions());
         replicas.load();
         try {
             replicas.save();
         } catch (RefusedException e) {
+            forgetsReplicas = true;
             move.console()
                     .say(Printable.line("Varve cannot remember the replicas of Redis, so a repeated import would"
                             + " not notice one that was promoted. " + ErrorMessage.of(e)));
@@ -173,6 +177,14 @@ final class ImportEnd implements AutoCloseable {
         }
         console.say("Deleted " + Wording.count(count, "key") + ".");
         return true;
+    }
+
+    /** Call it when the import has failed. Warns if the success of a repeated import would prove too little. */
+    void warnOfRepetition() {
+        if (forgetsReplicas) {
+            console.say("A repeated import cannot see a replica that has left, and may succeed without its writes."
+                    + " First make sure that no replica was promoted, or import from the promoted one.");
+        }
     }
 
     /** Updates what the target knows for later imports. This import has succeeded, so a failure only warns. */

@@ -99,13 +99,50 @@ class MoveEndTest extends FollowFixture {
         assertThat(shell.err()).contains("has lost 1 replica");
     }
 
+    /** Behind a proxy, a replica is often listed with the loopback address and the port of its master. */
+    @Test
+    void theSourceDoesNotAnswerForItsReplica() throws Exception {
+        RedisAddress master = startRedis(NO_DELAY);
+        send(master, "SET early 1");
+        RedisAddress replica =
+                startRedis(NO_DELAY, "replicaof 127.0.0.1 " + master.port(), "replica-announce-port " + master.port());
+        send(master, "SET copied 1", "WAIT 1 0");
+        Import moving = new Import(as("", master), "--ask-replica", "127.0.0.1:" + master.port()).following();
+        send(replica, "REPLICAOF NO ONE", "SET late 1");
+
+        moving.stop();
+
+        assertThat(moving.ends(ExitCode.FAILED)).contains("its address leads to the source", "--leave-out writes");
+    }
+
+    @Test
+    void aPromotionDuringTheLastStepFailsEachRepetitionUntilTheUserDecides() throws Exception {
+        RedisAddress master = startRedis(NO_DELAY);
+        RedisAddress replica = startReplicaOf(master);
+        try (Tripwire wire = new Tripwire(httpPort(), LAST_STEP, () -> {
+            send(replica, "REPLICAOF NO ONE", "SET late 1");
+            awaitDeparture(replica, master);
+        })) {
+            Import moving = new Import(as("", master), "--url", wire.url()).following();
+            moving.stop();
+            assertThat(moving.ends(ExitCode.FAILED)).contains("has lost 1 replica", "add --finish");
+        }
+        assertThat(new Import(as("", master), "--ask-replica", "127.0.0.1:" + replica.port()).ends(ExitCode.FAILED))
+                .contains("was promoted, and has taken writes");
+        assertThat(new Import(as("", master), "--leave-out", "writes").ends(ExitCode.OK))
+                .contains("has lost 1 replica", "The move is finished");
+    }
+
     @Test
     void aUserWhoMayNotStoreTheReplicasIsWarned() throws Exception {
         RedisAddress master = startRedis(NO_DELAY);
         startReplicaOf(master);
         becomeUserOf("app:");
         run(ExitCode.OK, "import", as("", master), "--prefix", "app:");
-        assertThat(shell.err()).contains("cannot remember the replicas");
+        assertThat(shell.err()).contains("cannot remember the replicas").doesNotContain("First make sure");
+        send(master, "SELECT 3", "SET other 1");
+        run(ExitCode.FAILED, "import", as("", master), "--prefix", "app:");
+        assertThat(shell.err()).contains("First make sure that no replica was promoted");
     }
 
     @Test

@@ -74,12 +74,14 @@ public final class Following {
                 watch.allowUncomparedStreams();
             }
         } else {
+            replicas.load();
             watch.begin();
             if (move.hasOtherFingerprint(watch.fingerprint())) {
                 move.missed("Redis was restarted or has taken writes since the last step began.");
             }
         }
         move.finish(watch.fingerprint(), () -> {
+            watch.newPromotions().forEach(loss -> move.missed(loss.message()));
             String writes = watch.writes();
             if (writes != null) {
                 move.missed(writes);

@@ -15,10 +15,12 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +42,7 @@ final class SourceWatch {
     private final Masters masters;
     private final Outage outage;
     private final Map<Slots, WriteCounts> counts = new HashMap<>();
+    private final Set<String> reported = new HashSet<>();
     private long beganAt;
 
     SourceWatch(Move move, Masters masters) {
@@ -117,10 +120,20 @@ final class SourceWatch {
 
     /** Refuses to end a move whose source has a promoted replica with writes of its own. */
     void requireNoPromotion() {
-        for (Slots slots : masters.slots()) {
-            masters.promotions()
-                    .find(ask(slots, RedisInfo::of), move.display()::say)
-                    .forEach(move::allow);
+        newPromotions().forEach(move::allow);
+    }
+
+    /** Returns the losses for replicas that have left, except those that an earlier call has returned. */
+    List<Loss> newPromotions() {
+        return masters.slots().stream()
+                .flatMap(slots -> masters.promotions().find(ask(slots, RedisInfo::of), this::sayOnce).stream())
+                .filter(loss -> reported.add(loss.message()))
+                .toList();
+    }
+
+    private void sayOnce(String warning) {
+        if (reported.add(warning)) {
+            move.display().say(warning);
         }
     }
 

@@ -6,6 +6,7 @@ import dev.varve.transfer.Wording;
 import dev.varve.transfer.importer.Loss;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -30,10 +31,13 @@ public final class Promotions {
 
     private static final int REPLICAS_MAX = 100;
 
+    /** Behind a proxy or NAT, replicas share an address. The second one has the place {@code HOST:PORT#2}. */
+    private static final String NUMBER = "#";
+
     /**
      * A replica that a master has listed.
      *
-     * @param place its {@code HOST:PORT}
+     * @param place its {@code HOST:PORT}, with a number if other replicas have the same
      * @param master the master's {@code HOST:PORT}
      * @param history the master's replication id at that time
      */
@@ -101,13 +105,16 @@ public final class Promotions {
 
     private static List<String> listed(RedisInfo master) {
         List<String> listed = new ArrayList<>();
+        Map<String, Integer> online = new HashMap<>();
         master.fields().forEach((name, value) -> {
             Matcher words = REPLICA.matcher(value);
             RedisAddress replica = name.matches("slave[0-9]+") && words.lookingAt()
                     ? master.address().at(host(words.group(1), master), words.group(2))
                     : null;
             if (replica != null) {
-                listed.add(replica.place());
+                // A replica that is still being synchronized may have two connections.
+                int number = value.contains("state=online") ? online.merge(replica.place(), 1, Integer::sum) : 1;
+                listed.add(number == 1 ? replica.place() : replica.place() + NUMBER + number);
             }
         });
         return listed;
@@ -128,7 +135,14 @@ public final class Promotions {
         List<String> unasked = new ArrayList<>();
         List<String> present = listed(master);
         for (Replica replica : replicas.values()) {
-            if (!present.contains(replica.place)) {
+            if (present.contains(replica.place)) {
+                continue;
+            }
+            int number = replica.place.indexOf(NUMBER);
+            if (number >= 0) {
+                found.add(replica.master + " has listed several replicas as " + replica.place.substring(0, number)
+                        + ", and has lost one. If it was promoted, Varve lacks its writes.");
+            } else {
                 allowed.stream()
                         .filter(address -> address.place().equalsIgnoreCase(replica.place))
                         .findFirst()
@@ -147,6 +161,7 @@ public final class Promotions {
                     + " replicas, so import cannot tell whether one was promoted.");
         }
         return found.stream()
+                .distinct()
                 .map(message -> new Loss(Loss.Kind.WRITES, message))
                 .toList();
     }
@@ -155,10 +170,14 @@ public final class Promotions {
             Replica replica, @Nullable RedisInfo info, RedisInfo master, Consumer<String> loss, Consumer<String> say) {
         String name = "The replica " + replica.place + " of " + replica.master;
         String remedy = " If programs use it, repeat the command with its address.";
+        boolean hasIdOfSource = info != null && history(info).equals(history(master));
         if (info == null) {
             loss.accept(name + " has left, and does not answer this user. If it was promoted, Varve lacks its writes.");
-        } else if (info.isReplica() || history(info).equals(history(master))) {
-            // A master with the source's id is the source, or the source has become its replica.
+        } else if (info.isReplica() || (hasIdOfSource && (master.isReplica() || info.continues(replica.history)))) {
+            // It is still a replica, or its promotion has made it the source or the master of the source.
+        } else if (hasIdOfSource) {
+            loss.accept(name + " has left, and its address leads to the source. If it was promoted, Varve lacks its"
+                    + " writes.");
         } else if (!info.continues(replica.history)) { // A restart or a freed backlog drops the former id.
             loss.accept(name + " is a master now, and may have writes that Varve lacks." + remedy);
         } else if (info.number("master_repl_offset") >= info.number("second_repl_offset")) {

@@ -63,6 +63,26 @@ class PromotionsTest {
     }
 
     @Test
+    void replicasBehindOneAddressAreCounted() {
+        String online = "ip=10.0.0.1,port=6379,state=online";
+        RedisInfo one = new RedisInfo(MASTER, Map.of("slave0", online));
+        RedisInfo two = new RedisInfo(MASTER, Map.of("slave0", online, "slave1", online));
+        Promotions promotions = allowing("10.0.0.1:6379");
+        promotions.note(
+                new RedisInfo(MASTER, Map.of("slave0", online, "slave1", online.replace("online", "wait_bgsave"))));
+        assertThat(promotions.find(one, _ -> {})).isEmpty();
+
+        promotions.note(two);
+
+        assertThat(promotions.find(two, _ -> {})).isEmpty();
+        assertThat(promotions.find(one, _ -> {}))
+                .map(Loss::message)
+                .singleElement()
+                .asString()
+                .contains("several replicas as 10.0.0.1:6379,");
+    }
+
+    @Test
     void replicasBeyondTheLimitAreALoss() {
         Promotions promotions = allowing();
         for (int port = 1; port <= 200; port++) {
