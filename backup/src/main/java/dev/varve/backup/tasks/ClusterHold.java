@@ -36,7 +36,8 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 final class ClusterHold implements AutoCloseable {
 
-    private static final Duration RENEW = Duration.ofMinutes(1);
+    /** A retired shard can be deleted when its hold is idle for two minutes. One failed renewal must not cause that. */
+    private static final Duration RENEW = Duration.ofSeconds(30);
 
     /** The hold of one group, and where it is. */
     record Part(int shard, Hold hold, String address) {
@@ -254,7 +255,7 @@ final class ClusterHold implements AutoCloseable {
                 if (!renewer.isStopping() && !silent.contains(part.address())) {
                     part.hold().renew();
                 }
-            } catch (IOException e) { // The next minute has another attempt.
+            } catch (IOException e) { // The next round has another attempt.
                 if (e instanceof UnavailableException failure
                         && failure.reason() == UnavailableException.Reason.SILENT) {
                     silent.add(part.address());
