@@ -7,6 +7,9 @@ import dev.varve.storage.StoreException;
 /** Counts the commands in flight, and shares the node's limits between tenants. Guarded by the sequencer's lock. */
 final class Admission {
 
+    /** A larger command counts as this, so that it fits beside others. The memory for requests limits such commands. */
+    private static final long COUNTED_BYTES_MAX = 9 << 20;
+
     private final ValueMemory values;
     private final SequencerMemory node;
     private final FairBudget commandBudget;
@@ -27,7 +30,7 @@ final class Admission {
         if (!commandBudget.tryTake(tenant, 1)) {
             return false;
         } else if (commands == 0 && nodeBytes() == 0) {
-            byteBudget.charge(tenant, command.sizeBytes);
+            byteBudget.charge(tenant, bytesOf(command));
         } else if (!tryTakeBytes(command)) {
             commandBudget.release(tenant, 1);
             return false;
@@ -39,34 +42,38 @@ final class Admission {
     /** A spanning write may hold the whole budget in its home. So its locks on the same node may overdraw it. */
     private boolean tryTakeBytes(PendingCommand command) {
         return (command.role != null && command.role.servesAttempt())
-                ? byteBudget.tryOverdraw(command.tenant(), command.sizeBytes, node.commandBytesMax)
-                : byteBudget.tryTake(command.tenant(), command.sizeBytes);
+                ? byteBudget.tryOverdraw(command.tenant(), bytesOf(command), node.commandBytesMax)
+                : byteBudget.tryTake(command.tenant(), bytesOf(command));
     }
 
     /** Admits a command that no limit may refuse. */
     void charge(PendingCommand command) {
         commandBudget.charge(command.tenant(), 1);
-        byteBudget.charge(command.tenant(), command.sizeBytes);
+        byteBudget.charge(command.tenant(), bytesOf(command));
         count(command);
     }
 
     private void count(PendingCommand command) {
         commands++;
-        bytes += command.sizeBytes;
+        bytes += bytesOf(command);
         updateCrowded();
     }
 
     /** Releases the share of an admitted command that has been answered. */
     void leave(PendingCommand command) {
         commandBudget.release(command.tenant(), 1);
-        byteBudget.release(command.tenant(), command.sizeBytes);
+        byteBudget.release(command.tenant(), bytesOf(command));
         commands--;
-        bytes -= command.sizeBytes;
+        bytes -= bytesOf(command);
         values.leave(command);
         if (command.charge != null) {
             command.charge.end();
         }
         updateCrowded();
+    }
+
+    private static long bytesOf(PendingCommand command) {
+        return Math.min(command.sizeBytes, COUNTED_BYTES_MAX);
     }
 
     private long nodeBytes() {

@@ -3,7 +3,6 @@ package dev.varve.commands;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.SharedObjects;
 import dev.varve.commands.operations.ValueLimits;
-import dev.varve.storage.StoreException;
 import java.util.Arrays;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -13,9 +12,6 @@ import org.jspecify.annotations.Nullable;
  * refuses the command at a limit. It is a superclass so that a write allocates no object for it. Not thread-safe.
  */
 abstract class LimitedView implements KeyView {
-
-    /** The operations may keep so many times the limit of values: the largest value, and a reply that has it. */
-    private static final long HELD_WRITES_MAX = 2;
 
     final PriorState prior;
     final StateReader state;
@@ -103,13 +99,9 @@ abstract class LimitedView implements KeyView {
 
     @Override
     public final void hold(long bytes) {
-        if (bytes > HELD_WRITES_MAX * limits().writeBytesMax() - heldBytes && !prior.grows()) {
-            throw new StoreException(
-                    StoreException.Kind.TOO_LARGE,
-                    "the command would keep more than " + HELD_WRITES_MAX * limits().writeBytesMax()
-                            + " bytes in memory, which is twice --max-batch-bytes; raise that limit");
-        }
-        heldBytes = Math.max(0, heldBytes + Math.min(bytes, 2 * ValueMemory.LARGE_BYTES_MAX)); // Cannot overflow.
+        long wanted = Math.max(0, heldBytes + Math.min(bytes, 2 * ValueMemory.LARGE_BYTES_MAX)); // Cannot overflow.
+        prior.checkKept(wanted);
+        heldBytes = wanted;
         holdView();
         if (bytes > 0) {
             prior.spend(0, bytes);

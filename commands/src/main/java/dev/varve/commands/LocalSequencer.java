@@ -2,6 +2,8 @@ package dev.varve.commands;
 
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.Thresholds;
+import dev.varve.commands.operations.NodeLimits;
+import dev.varve.commands.operations.ValueLimitRow;
 import dev.varve.commands.users.Users;
 import dev.varve.storage.Durability;
 import dev.varve.storage.PreparedWrite;
@@ -17,6 +19,7 @@ import dev.varve.storage.io.OwnedThread;
 import dev.varve.storage.log.Log;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -88,6 +91,7 @@ public final class LocalSequencer implements AutoCloseable {
         this.sequencer = new WriteSequencer(state, this::prepare, coldReads, SequencerLimits.defaults(), valueBytes);
         log.space().prepareFor(Math.max(limits.maxBatchBytes(), limits.maxValueBytes()));
         sequencer.raiseLevelBy(this::raise);
+        sequencer.allowValuesBy(this::allowValue);
         raiseForDeadlines();
         time.start();
         sequencer.expiry().start();
@@ -126,6 +130,19 @@ public final class LocalSequencer implements AutoCloseable {
         }
         jumpFirst();
         write(ClusterLevel.row(level), callback);
+    }
+
+    /** Records that the store has large values, for the nodes that may join it later. Waits for the disk. */
+    private synchronized void allowValue(int bytes) {
+        if (bytes > ValueLimitRow.read(store.state())) {
+            int step = ValueLimitRow.stepFor(bytes, NodeLimits.capacityBytes(store));
+            CompletableFuture<@Nullable StoreException> written = new CompletableFuture<>();
+            write(ValueLimitRow.write(step), written::complete);
+            StoreException failure = written.join();
+            if (failure != null) {
+                throw failure;
+            }
+        }
     }
 
     /** Lets the time jump to the wall clock before the store has a level at which that happens by itself. */

@@ -93,6 +93,7 @@ final class PieceWriter implements Pieces {
     public void write(Generation generation, RowChanges piece) {
         WriteBatch batch = new WriteBatch();
         piece.addTo(CollectionChanges.of(batch));
+        prior.admitValues(batch);
         ForeignKeys foreign = foreignWith(generation);
         if (foreign == null) {
             writeHere(batch);

@@ -263,6 +263,7 @@ final class Run {
         WriteBatch changes = hasEvents ? PlainEvents.copy(command.changes(), events, prior) : command.changes();
         Effects encoded = hasEvents ? null : pending.encodedFor(proposer);
         if (pending.huge) {
+            prior.admitValues(changes);
             prior.holdExactly(PendingCommand.LOG_COPIES * (pending.sizeBytes + CollectionChanges.eventBytes(changes)));
         }
         effects = encoded != null && encoded.note() == note ? encoded : pending.encode(proposer, changes, note);
@@ -291,10 +292,10 @@ final class Run {
             prior.check("return", resultBytes);
         }
         long overhead = Math.max(0, (long) RESULT_BYTES * results.size() - RESULTS_MARGIN_BYTES);
-        state.limits().check("return", overhead); // A node of 0.3.0 takes no larger message.
+        state.limits().checkBatch("return", overhead); // A node of 0.3.0 takes no larger message.
         prior.check("return", resultBytes + overhead);
         if (resultBytes > state.limits().writeBytesMax()) {
-            view.hold(RESULT_COPIES * resultBytes);
+            view.hold(prior.isLarge() ? RESULT_COPIES * resultBytes : resultBytes);
         }
         if (resultBytes > command.resultBytesMax()) {
             encodeRefusal(new Result(Result.Failure.RESULTS_TOO_LARGE, resultBytes, null));
@@ -337,6 +338,11 @@ final class Run {
         long computedBytes = Math.max(0, view.writtenBytes() - pending.sizeBytes)
                 + (row == null ? 0 : row.value().length)
                 + eventBytes;
+        if (view.hasHeadlessRows() && view.writtenBytes() > state.limits().writeBytesMax()) {
+            prior.holdLargeValue(view.writtenBytes()); // A fold moves a stored row, whatever the limit is now.
+        } else if (view.writtenBytes() + pending.sizeBytes > state.limits().writeBytesMax()) {
+            prior.admitValues(changes);
+        }
         if (needsParts(changes, view)) {
             prior.requireLevel(ClusterLevel.LARGE_WRITES);
             CollectionChanges.of(changes).writeInParts(view.deadlineBytes() + (row == null ? 0 : row.value().length));

@@ -61,6 +61,9 @@ abstract class RunBudget implements ReadCosts {
         @Nullable
         StoreException raiseLevel(int level);
 
+        /** Waits until all members can take a large value, or throws why they cannot. */
+        void allowValue(int bytes);
+
         /** Returns the threads of the read pool that may write pieces. */
         ThreadShare largeRuns();
 

@@ -2,8 +2,12 @@ package dev.varve.commands;
 
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.ValueLimitRow;
+import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.sharing.HeapBudget;
+import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -14,6 +18,9 @@ import org.jspecify.annotations.Nullable;
  * Not thread-safe.
  */
 abstract class RunMemory extends RunBudget {
+
+    /** A row may exceed the limit for a value by its own fields, such as a deadline. */
+    private static final int ROW_MARGIN_BYTES = 1 << 10;
 
     private final ValueMemory memory;
 
@@ -36,6 +43,9 @@ abstract class RunMemory extends RunBudget {
 
     /** Whether the run has passed a limit of a request, so that the memory of the server is its limit. */
     private boolean large;
+
+    /** Whether the run has met a large value. It then shares the budget of large runs, but keeps its limits. */
+    private boolean hasLargeValue;
 
     /** A large run asks the {@link HeapBudget} again when it has grown beyond this size. */
     private long checkedBytes;
@@ -60,6 +70,7 @@ abstract class RunMemory extends RunBudget {
                 throw ForeignKeys.tooLarge(verb, bytes, state.limits().writeBytesMax(), foreign.remedy());
             }
             state.limits().check(verb, bytes);
+            hasLargeValue = true;
         }
     }
 
@@ -80,6 +91,56 @@ abstract class RunMemory extends RunBudget {
         return fits;
     }
 
+    /** Refuses a command whose operations keep more than the largest value and a reply that has it, unless it grows. */
+    void checkKept(long bytes) {
+        ValueLimits limits = state.limits();
+        if (bytes > 2L * limits.writeBytesMax() && !grows()) {
+            if (bytes > 2L * limits.usedBytesMax()) {
+                throw new StoreException(
+                        StoreException.Kind.TOO_LARGE,
+                        "the command would keep more than " + 2L * limits.usedBytesMax()
+                                + " bytes in memory, which is twice " + limits.options() + "; raise that limit");
+            }
+            hasLargeValue = true;
+        }
+    }
+
+    /** Ends the run unless this node and its cluster take the largest value of a write. Reserves memory for it. */
+    void admitValues(WriteBatch write) {
+        ValueLimits limits = state.limits();
+        int bytes = CollectionChanges.largestValueBytes(write);
+        if (bytes <= limits.writeBytesMax()) {
+            return;
+        } else if (bytes - ROW_MARGIN_BYTES > limits.valueBytesMax()) {
+            throw abort(new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the value has " + bytes + " bytes, the limit is " + limits.valueBytesMax() + " (option "
+                            + ValueLimits.VALUE_OPTIONS + ")"));
+        } else if (foreign != null && foreign.spans()) {
+            throw abort(ForeignKeys.tooLarge("store", bytes, limits.writeBytesMax(), foreign.remedy()));
+        } else if (limits.hasLargeValues()) {
+            if (state.level() < ValueLimitRow.LEVEL) {
+                requireLevel(
+                        ValueLimitRow.LEVEL,
+                        "a value of more than " + limits.writeBytesMax() + " bytes (--max-value-bytes)");
+            }
+            beforeDisk();
+            try {
+                host.allowValue(Math.min(bytes, limits.valueBytesMax()));
+            } catch (StoreException e) {
+                throw abort(e);
+            }
+            afterDisk();
+            holdLargeValue(bytes);
+        }
+    }
+
+    /** Reserves the memory for the copies that the log makes of a large value, or stops the run. */
+    void holdLargeValue(long bytes) {
+        hasLargeValue = true;
+        hold(PendingCommand.LOG_COPIES * bytes);
+    }
+
     /** Ends a run whose events exceed a batch, unless it {@link #grows}. No script may go on without its event. */
     void checkEvents(long bytes) {
         if (bytes > state.limits().writeBytesMax() && !grows()) {
@@ -92,8 +153,8 @@ abstract class RunMemory extends RunBudget {
     }
 
     /**
-     * Lets a script or a transaction pass a limit of a request. Returns false for any other command, and for one
-     * that spans shards. A pipeline is repeated command by command instead.
+     * Lets a script, a transaction or {@code MSET} pass a limit of a request. Returns false for any other command, and
+     * for one that spans shards. A pipeline is repeated command by command instead.
      */
     boolean grows() {
         mayGrow = mayGrow == null ? Boolean.valueOf(!spans() && isScriptOrTransaction(command.command)) : mayGrow;
@@ -105,7 +166,9 @@ abstract class RunMemory extends RunBudget {
     }
 
     private static boolean isScriptOrTransaction(Command command) {
-        return (command.operations().size() > 1 || Operation.shareOf(command.operations()) != null)
+        return (command.operations().size() > 1
+                        || Operation.shareOf(command.operations()) != null
+                        || command.has(EncodedOperation::setsMany))
                 && command.onFailure() == Command.OnFailure.CONTINUE
                 && command.level() >= ClusterLevel.REDIS
                 && !command.has(EncodedOperation::isInPipeline);
@@ -147,7 +210,9 @@ abstract class RunMemory extends RunBudget {
         long all = withKeys(bytes);
         if (large && all > memory.runBytesMax()) {
             throw tooLarge(memory.runBytesMax());
-        } else if (!(large ? memory.tryHoldAll(share, all) : memory.tryHold(share, all))) {
+        } else if (!((large || hasLargeValue)
+                ? memory.tryHoldAll(share, Math.min(all, memory.runBytesMax()))
+                : memory.tryHold(share, all))) {
             throw stop(Wait.MEMORY);
         } else if (large && all > checkedBytes) {
             if (!memory.node().heap.mayKeep(all)) {

@@ -50,6 +50,9 @@ public final class SequencerMemory {
 
     final FairBudget large;
 
+    /** A larger message has a large value. Its copies count in {@link #large}. */
+    final long ordinaryBytesMax;
+
     final LockMemory lockMemory;
 
     /** For the keys of spanning writes in their homes: see {@link HomeMemory}. */
@@ -94,11 +97,15 @@ public final class SequencerMemory {
         this.commands = new FairBudget(limits.maxCommands(), limits.maxCommands() / 8);
         this.bytes = new FairBudget(limits.maxBytes(), limits.maxBytes() / 8);
         this.commandBytesMax = 2 * writeBytes;
+        this.ordinaryBytesMax = state.limits().hasLargeValues() ? writeBytes + writeBytes / 8 : Long.MAX_VALUE;
         long bytesMax = Math.min(limits.maxBytes(), state.heapBytes() / 8);
         long capacity = Math.max(Math.min(valueBytes, bytesMax), commandBytesMax);
         this.values = new FairBudget(capacity, capacity / 4);
         long spareBytes = state.heapBytes() - REQUEST_COPIES * writeBytes;
-        this.large = new FairBudget(Math.clamp(spareBytes / LARGE_DIVISOR, 0, ValueMemory.LARGE_BYTES_MAX), 0);
+        long largeValueBytes =
+                state.limits().hasLargeValues() ? 2L * state.limits().usedBytesMax() : 0;
+        this.large =
+                new FairBudget(Math.clamp(spareBytes / LARGE_DIVISOR, largeValueBytes, ValueMemory.LARGE_BYTES_MAX), 0);
         this.lockMemory = LockMemory.ofHeap(state.heapBytes());
         this.homeKeys = keyBudget(lockMemory.bytesMax());
         this.lockedKeys = keyBudget(lockMemory.bytesMax());

@@ -12,6 +12,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,6 +38,7 @@ final class SlowRuns implements RunBudget.Host {
     private final ExpiryPin pin;
 
     private volatile WriteSequencer.Raising raising = (level, callback) -> callback.accept(null);
+    private volatile IntConsumer allowing = bytes -> {};
 
     /** When {@link Progress} was last spread. */
     private volatile long spreadNanos;
@@ -69,6 +71,11 @@ final class SlowRuns implements RunBudget.Host {
     /** See {@link WriteSequencer#raiseLevelBy}. */
     void raiseLevelBy(WriteSequencer.Raising way) {
         raising = way;
+    }
+
+    /** See {@link WriteSequencer#allowValuesBy}. */
+    void allowValuesBy(IntConsumer way) {
+        allowing = way;
     }
 
     /** Returns how often slow runs have read from disk. */
@@ -252,6 +259,11 @@ final class SlowRuns implements RunBudget.Host {
         return (shard == null ? outcome.join() : shard.calls.await(outcome)) instanceof Outcome.Failed failed
                 ? failed.failure()
                 : null;
+    }
+
+    @Override
+    public void allowValue(int bytes) {
+        allowing.accept(bytes);
     }
 
     @Override

@@ -65,6 +65,9 @@ final class ValueMemory {
     private long copiedBytes;
 
     @GuardedBy("node")
+    private long largeCopiedBytes;
+
+    @GuardedBy("node")
     private boolean closed;
 
     /** What one command holds. Guarded by the memory. */
@@ -245,19 +248,50 @@ final class ValueMemory {
             if (closed) {
                 return;
             }
-            copiedBytes += bytes;
-            if (bytes < 0) {
-                budget.release(Tenant.SYSTEM, -bytes);
+            if (Math.abs(bytes) > node.ordinaryBytesMax) {
+                largeCopiedBytes += bytes;
+                count(large, bytes);
             } else {
-                budget.charge(Tenant.SYSTEM, bytes);
+                copiedBytes += bytes;
+                count(budget, bytes);
             }
+        }
+    }
+
+    private static void count(FairBudget holder, long bytes) {
+        if (bytes < 0) {
+            holder.release(Tenant.SYSTEM, -bytes);
+        } else {
+            holder.charge(Tenant.SYSTEM, bytes);
+        }
+    }
+
+    /** See {@link WriteSequencer#reserveLarge}. */
+    Runnable reserveLarge(long wanted, Runnable reserved) {
+        if (wanted <= node.ordinaryBytesMax) { // The heap was sized for many of these.
+            reserved.run();
+            return () -> {};
+        }
+        long bytes = Math.min(wanted, large.capacity());
+        synchronized (node) {
+            FairBudget.Waiter waiter = large.await(Tenant.SYSTEM, bytes, reserved);
+            return () -> {
+                synchronized (node) {
+                    if (!large.cancel(waiter)) {
+                        large.release(Tenant.SYSTEM, bytes);
+                    }
+                }
+            };
         }
     }
 
     /** Stops counting copies, since a closed log does not report their end. */
     void close() {
         synchronized (node) {
-            count(-copiedBytes);
+            if (!closed) {
+                count(budget, -copiedBytes);
+                count(large, -largeCopiedBytes);
+            }
             closed = true;
         }
     }

@@ -14,6 +14,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -352,6 +353,20 @@ public final class WriteSequencer {
         }
     }
 
+    /**
+     * Reserves the node's memory for a large command that is about to arrive.
+     *
+     * @param reserved may run under locks, so it must only pass the news on
+     * @return ends the reservation, or the wait for it. It must be run once, and may answer commands
+     */
+    public Runnable reserveLarge(long bytes, Runnable reserved) {
+        Runnable release = memory.reserveLarge(bytes, reserved);
+        return () -> {
+            release.run();
+            act(settleWithLock());
+        };
+    }
+
     /** Releases this suspended sequencer's share of the node. Proposed writes release theirs when they end. */
     public void leave() {
         memory.node().leave(spreading);
@@ -420,6 +435,14 @@ public final class WriteSequencer {
     /** Sets how a slow run gets the level that only its size shows it to need. */
     public void raiseLevelBy(Raising way) {
         slowRuns.raiseLevelBy(way);
+    }
+
+    /**
+     * Sets how the store gets ready for a value beyond its options. The way is called on a thread that may block, with
+     * the size of the value. It throws a {@link StoreException} to refuse the write.
+     */
+    public void allowValuesBy(IntConsumer way) {
+        slowRuns.allowValuesBy(way);
     }
 
     // ---- For the parts of the sequencer.

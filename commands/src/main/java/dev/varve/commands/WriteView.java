@@ -92,6 +92,9 @@ final class WriteView extends LimitedView {
     /** The memory of the {@link #opened} collections, besides their bytes in the write. */
     private long openedBytes;
 
+    /** The size of the last large row that was added to the write; 0 if it may have left it. */
+    private long largeRowBytes;
+
     private long messageBytes;
     private long eventBytes;
 
@@ -235,6 +238,9 @@ final class WriteView extends LimitedView {
 
         void count() {
             long bytes = rows.writeBytes();
+            if (Math.abs(bytes - countedBytes) > limits().writeBytesMax() / 2) {
+                largeRowBytes = Math.max(0, bytes - countedBytes);
+            }
             countWritten(bytes - countedBytes);
             countedBytes = bytes;
             countObjects();
@@ -624,6 +630,7 @@ final class WriteView extends LimitedView {
             large.remove(collection);
         }
         countWritten(-collection.countedBytes);
+        largeRowBytes = 0;
         openedBytes -= collection.objectBytes;
     }
 
@@ -643,7 +650,7 @@ final class WriteView extends LimitedView {
 
     @Override
     void makeRoom() {
-        if (large == null || large.isEmpty() || writtenBytes() + keyBytes <= wholeBytesMax()) {
+        if (large == null || large.isEmpty() || writtenBytes() + keyBytes <= wholeBytesMax() || isOneLargeRow()) {
             return;
         }
         for (Opened collection : large) {
@@ -652,6 +659,13 @@ final class WriteView extends LimitedView {
         }
         large.clear();
         holdForPieces();
+    }
+
+    /** A piece would be no smaller than such a write, and a patch would log the row a second time. */
+    private boolean isOneLargeRow() {
+        return limits().hasLargeValues()
+                && largeRowBytes > limits().writeBytesMax()
+                && writtenBytes() + keyBytes - largeRowBytes <= state.batchBytesMax() / 8;
     }
 
     /** Returns the size beyond which the write sends rows ahead in pieces. */
@@ -679,7 +693,7 @@ final class WriteView extends LimitedView {
         }
         long bytes = (long) StoreOptions.CHANGE_BYTES + channel.length + message.length;
         messageBytes += bytes;
-        limits().check("publish", messageBytes); // Each node holds the messages of a write at once.
+        limits().checkBatch("publish", messageBytes); // Each node holds the messages of a write at once.
         prior.spend(1, bytes);
         prior.publishes(channel);
         messages = with(messages, write -> write.publish(channel, message, sharded));
@@ -820,6 +834,10 @@ final class WriteView extends LimitedView {
         opened().put(name, collection);
         collection.afterChange();
         return collection.rows;
+    }
+
+    boolean hasHeadlessRows() {
+        return headlessRows != null;
     }
 
     DeadlineFrames deadlines() {

@@ -200,6 +200,11 @@ public final class RedisCall implements EncodedOperation, Task {
     }
 
     @Override
+    public boolean setsMany() {
+        return command.name().startsWith("mset");
+    }
+
+    @Override
     public boolean takes() {
         return command.takesItems();
     }

@@ -30,6 +30,8 @@ import org.jspecify.annotations.Nullable;
  *     Null for the name that was chosen when the store was created
  * @param cluster the settings of the cluster; null for a single server
  * @param store the options of the store
+ * @param maxValueBytes the largest value that is held whole, at least the store's limit, which is the default. The
+ *     members of a cluster agree before they exceed the store's limit
  * @param maxStringBytes the longest string. Default: 512 MiB, or the store's limit for values if that was changed
  * @param timeouts the timeouts
  * @param requestMemoryBytes the maximum memory for all requests and large answers together. Requests that do not fit
@@ -69,6 +71,7 @@ public record ServerOptions(
         @Nullable String nodeId,
         @Nullable ClusterSettings cluster,
         StoreOptions store,
+        int maxValueBytes,
         int maxStringBytes,
         Timeouts timeouts,
         long requestMemoryBytes,
@@ -144,6 +147,7 @@ public record ServerOptions(
         bounds("readThreads", readThreads, 1, THREADS_MAX);
         bounds("maxQueuedReads", maxQueuedReads, 1, 1_000_000);
         bounds("requestMemoryBytes", requestMemoryBytes, largestBodyBytes(store), 1L << 40);
+        bounds("--max-value-bytes", maxValueBytes, store.maxValueBytes(), StoreOptions.VALUE_BYTES_BOUND);
         bounds("--max-string-bytes", maxStringBytes, 1, STRING_BYTES_BOUND);
         if (maxStringBytes > store.maxValueBytes() && store.maxValueBytes() < PLAIN_STRING_BYTES) {
             throw new IllegalArgumentException(
@@ -216,7 +220,7 @@ public record ServerOptions(
     }
 
     ValueLimits valueLimits() {
-        return new ValueLimits(store.maxValueBytes(), ValueLimits.of(store).writeBytesMax(), maxStringBytes);
+        return new ValueLimits(maxValueBytes, ValueLimits.of(store).writeBytesMax(), maxStringBytes);
     }
 
     /** Returns the consistency of a read that names none. Only from its level on do all voters keep a lease safe. */
@@ -243,6 +247,7 @@ public record ServerOptions(
         private @Nullable String nodeId;
         private @Nullable ClusterSettings cluster;
         private StoreOptions store = StoreOptions.defaults();
+        private int maxValueBytes;
         private int maxStringBytes;
         private Timeouts timeouts = Timeouts.defaults();
         private long requestMemoryBytes;
@@ -316,6 +321,12 @@ public record ServerOptions(
         @CanIgnoreReturnValue
         public Builder store(StoreOptions options) {
             store = options;
+            return this;
+        }
+
+        @CanIgnoreReturnValue
+        public Builder maxValueBytes(int bytes) {
+            maxValueBytes = bytes;
             return this;
         }
 
@@ -440,6 +451,7 @@ public record ServerOptions(
                     nodeId,
                     cluster,
                     store,
+                    Math.max(maxValueBytes, store.maxValueBytes()),
                     maxStringBytes != 0 ? maxStringBytes : usualStringBytes,
                     timeouts,
                     memory,

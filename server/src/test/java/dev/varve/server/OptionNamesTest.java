@@ -35,8 +35,12 @@ class OptionNamesTest {
             assertNames(redis.call("SET", key, "1"), "--max-key-bytes");
             assertNames(redis.call("INCR", key), "--max-key-bytes");
             assertNames(redis.call("SET", "a", value + value), "--max-value-bytes");
-            assertNames(redis.call("MSET", "a", value, "b", value), "--max-batch-bytes");
-            assertNames(redis.call("MSETNX", "a", value, "b", value), "--max-batch-bytes");
+            assertNames(redis.call("HSET", "a", "f", value.repeat(3)), "--max-value-bytes");
+            assertNames(redis.call("PUBLISH", "a", value + value), "--max-batch-bytes");
+            assertThat(redis.call("MSET", "a", value, "b", value))
+                    .as("it may exceed a batch")
+                    .isEqualTo("+OK");
+            assertThat(redis.call("MSETNX", "c", value, "d", value)).isEqualTo(":1");
             assertNames(client.exchange(head("DELETE /v1/keys?prefix=" + key)).text(), "--max-key-bytes");
         }
     }

@@ -5,6 +5,7 @@ import dev.varve.commands.Sender;
 import dev.varve.commands.Write;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.group.ForwardingTurns;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.ShardMap;
 import java.util.Arrays;
@@ -88,7 +89,7 @@ public final class Homes {
         all.forEach(this::hasRecentLeader);
     }
 
-    /** Returns whether a write spans shards, or may do so after a split. Other writes can then overtake it. */
+    /** Returns whether a write spans shards, may do so after a split, or needs a turn. Others can overtake it. */
     public boolean maySpan(Write write) {
         if (!isSharded()) {
             return false;
@@ -97,7 +98,9 @@ public final class Homes {
         }
         Command command = write.command(Sender.SYSTEM);
         byte[] home = command.homeKey();
-        return !command.ranges().isEmpty() || command.keys().stream().anyMatch(key -> !Arrays.equals(key, home));
+        return !command.ranges().isEmpty()
+                || command.sizeBytes() > ForwardingTurns.FREE_BYTES
+                || command.keys().stream().anyMatch(key -> !Arrays.equals(key, home));
     }
 
     /** Returns how many replicas, besides the first one, certainly have an answered write of a sharded cluster. */

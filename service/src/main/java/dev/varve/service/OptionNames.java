@@ -14,13 +14,22 @@ final class OptionNames {
     private static final Pattern NAME = Pattern.compile(" \\((?:option ([a-z]+[A-Z]\\w+)|(maxFrameBytes))\\)");
 
     private static final Map<String, String> OF_SERVER = Map.of(
-            "maxKeyBytes", "--max-key-bytes",
-            "maxValueBytes", "--max-value-bytes",
-            "maxBatchBytes", "--max-batch-bytes",
-            "maxFrameBytes", "--max-batch-bytes",
-            "maxPendingBytes", "--memory",
-            "snapshotAge", "--snapshot-age",
-            "logRetentionBytes", "--log-retention-bytes");
+            "maxKeyBytes",
+            "--max-key-bytes",
+            "maxValueBytes",
+            "--max-value-bytes, whose default grows with --memory",
+            "maxStringBytes",
+            "--max-string-bytes",
+            "maxBatchBytes",
+            "--max-batch-bytes",
+            "maxFrameBytes",
+            "--max-batch-bytes",
+            "maxPendingBytes",
+            "--memory",
+            "snapshotAge",
+            "--snapshot-age",
+            "logRetentionBytes",
+            "--log-retention-bytes");
 
     private OptionNames() {}
 

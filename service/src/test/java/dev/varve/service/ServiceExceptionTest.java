@@ -28,7 +28,7 @@ class ServiceExceptionTest {
         for (RecordComponent option : StoreOptions.class.getRecordComponents()) {
             if (option.getName().matches(".*[A-Z].*")) {
                 assertThat(shown("too much (option " + option.getName() + "); try again"))
-                        .matches("too much( \\(option --[a-z-]+\\))?; try again");
+                        .matches("too much( \\(option --[a-z-]+(, whose default grows with --memory)?\\))?; try again");
             }
         }
         assertThat(shown("the limit is 9 (option maxBatchBytes)"))

@@ -10,6 +10,7 @@ import dev.varve.commands.shards.WrongShard;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.group.AppliedQuestions;
 import dev.varve.replication.group.CommandRouter;
+import dev.varve.replication.group.ForwardingTurns;
 import dev.varve.replication.group.GroupRequests;
 import dev.varve.replication.group.MovedCommand;
 import dev.varve.replication.node.CommandLevel;
@@ -169,9 +170,26 @@ public final class ShardRouter {
     /**
      * Submits a command of a sharded cluster; see {@link dev.varve.replication.node.Replica#submit}. Across a split,
      * the commands of one thread keep their order if they name one and the same key. A command that needs a higher
-     * level first raises that of the root.
+     * level first raises that of the root. Other commands overtake one that waits for a {@link ForwardingTurns turn}.
      */
     public void submit(Command command, long deadlineNanos, Consumer<Outcome> callback) {
+        long bytes = command.sizeBytes();
+        Root latest = root;
+        String rootLeader = (bytes <= ForwardingTurns.FREE_BYTES || latest == null) ? null : latest.replica.leader();
+        if (rootLeader == null) {
+            submitNow(command, deadlineNanos, callback);
+        } else {
+            host.turns()
+                    .inClusterTurn(
+                            rootLeader,
+                            bytes,
+                            deadlineNanos,
+                            callback,
+                            ending -> submitNow(command, deadlineNanos, ending));
+        }
+    }
+
+    private void submitNow(Command command, long deadlineNanos, Consumer<Outcome> callback) {
         Write write = new Write(command, deadlineNanos, callback);
         if (level.isReached(command)) {
             drain.submit(write);

@@ -26,8 +26,23 @@ final class BatchEncoder {
 
     private final StoreOptions options;
 
+    private final int valueBytesMax;
+    private final String valueOption;
+    private final boolean takesLargeValue;
+
     BatchEncoder(StoreOptions options) {
         this.options = options;
+        this.valueBytesMax = options.maxValueBytes();
+        this.valueOption = "maxValueBytes";
+        this.takesLargeValue = false;
+    }
+
+    /** Creates the encoder of a server; see {@link StoreWriter#limitValues}. */
+    BatchEncoder(StoreOptions options, int valueBytesMax, int stringBytesMax) {
+        this.options = options;
+        this.valueBytesMax = Math.min(valueBytesMax, stringBytesMax);
+        this.valueOption = stringBytesMax < valueBytesMax ? "maxStringBytes" : "maxValueBytes";
+        this.takesLargeValue = true;
     }
 
     /** @throws StoreException if the batch is empty or over a limit */
@@ -49,7 +64,7 @@ final class BatchEncoder {
         boolean inParts = collections != null && collections.isInParts();
         if (collections != null && inParts) {
             bytes += collections.bytesBesideParts();
-        } else if (mutations.size() > 1 || more > 0) {
+        } else if ((mutations.size() > 1 || more > 0) && bytes > options.maxBatchBytes() && !isOneValue(batch, bytes)) {
             limit(
                     "the batch of " + (mutations.size() + more) + " changes",
                     bytes,
@@ -86,6 +101,11 @@ final class BatchEncoder {
             frames.cutInto(Math.min(options.maxBatchBytes(), WriteParts.USUAL_BYTES));
         }
         return frames;
+    }
+
+    /** A large value comes with its key, a head and some other rows. */
+    private boolean isOneValue(WriteBatch batch, long bytes) {
+        return takesLargeValue && bytes - CollectionChanges.largestValueBytes(batch) <= options.maxBatchBytes() / 4;
     }
 
     /** See {@link CollectionChanges#limitedBytes}. */
@@ -140,7 +160,7 @@ final class BatchEncoder {
                 if (isHead) { // A head is no value of a client, and may be larger than a small limit for these.
                     limit("the head", put.value().length, options.maxBatchBytes(), "maxBatchBytes");
                 } else {
-                    limit("the value", put.value().length, options.maxValueBytes(), "maxValueBytes");
+                    limit("the value", put.value().length, valueBytesMax, valueOption);
                 }
             }
             case Mutation.Delete delete -> checkKey(delete.key());

@@ -260,6 +260,21 @@ public final class CollectionChanges {
         return BatchEncoder.limitedBytes(batch);
     }
 
+    /** Returns the size of the largest string, head or row that a batch puts. */
+    public static int largestValueBytes(WriteBatch batch) {
+        int largest = 0;
+        for (Mutation mutation : batch.mutations()) {
+            largest = Math.max(largest, mutation instanceof Mutation.OfValue put ? put.value().length : 0);
+        }
+        CollectionChanges changes = batch.collections();
+        if (changes != null) {
+            for (Frame row : changes.rows.values()) {
+                largest = Math.max(largest, row.value().length);
+            }
+        }
+        return largest;
+    }
+
     /** Returns how much the rows and messages count against {@link StoreOptions#maxBatchBytes}. */
     public long sizeBytes() {
         return sizeBytes;

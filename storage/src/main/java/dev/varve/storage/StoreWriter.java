@@ -29,7 +29,7 @@ public final class StoreWriter {
     private final StateMachine state;
     private final StoreCounters counters;
     private final Runnable openCheck;
-    private final BatchEncoder encoder;
+    private volatile BatchEncoder encoder;
 
     /** Null in the store of a member of a group: the group writes to its log. */
     private final @Nullable GroupCommit commits;
@@ -47,6 +47,14 @@ public final class StoreWriter {
         this.openCheck = openCheck;
         this.encoder = new BatchEncoder(options);
         this.commits = member ? null : state.log().groupCommit(this::committed, options.maxPendingBytes());
+    }
+
+    /**
+     * Replaces the limit for values by the two limits of a server. From now on one value may exceed a batch. The caller
+     * checks the size of new rows, since stored rows must remain movable under any limit.
+     */
+    public void limitValues(int valueBytesMax, int stringBytesMax) {
+        encoder = new BatchEncoder(options, valueBytesMax, stringBytesMax);
     }
 
     // ------------------------------------------------------------------------------------------------------ steps

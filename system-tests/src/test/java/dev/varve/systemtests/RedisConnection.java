@@ -3,9 +3,11 @@ package dev.varve.systemtests;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.Socket;
 import java.util.StringJoiner;
@@ -18,8 +20,11 @@ import javax.net.SocketFactory;
  */
 public final class RedisConnection implements AutoCloseable {
 
+    private static final int PIECE_BYTES = 64 << 10;
+
     private final Socket socket;
     private final InputStream in;
+    private final OutputStream out;
 
     public RedisConnection(int port) throws IOException {
         this(SocketFactory.getDefault(), port);
@@ -30,6 +35,7 @@ public final class RedisConnection implements AutoCloseable {
         socket.setSoTimeout((int) TimeUnit.MINUTES.toMillis(2));
         socket.setTcpNoDelay(true);
         in = new BufferedInputStream(socket.getInputStream());
+        out = new BufferedOutputStream(socket.getOutputStream());
     }
 
     /** Lets each further reply take any time. Otherwise it may take two minutes. */
@@ -42,16 +48,22 @@ public final class RedisConnection implements AutoCloseable {
      * {@code [a, b]}, or a map of RESP3 as <code>{key, value}</code>.
      */
     public String call(String... words) throws IOException {
-        StringBuilder command = new StringBuilder("*" + words.length + "\r\n");
-        for (String word : words) {
-            command.append('$')
-                    .append(word.length())
-                    .append("\r\n")
-                    .append(word)
-                    .append("\r\n");
-        }
-        socket.getOutputStream().write(command.toString().getBytes(ISO_8859_1));
+        send(words);
         return reply();
+    }
+
+    /** Sends a command. It makes no copy of a whole large word. */
+    public void send(String... words) throws IOException {
+        out.write(("*" + words.length + "\r\n").getBytes(ISO_8859_1));
+        for (String word : words) {
+            out.write(("$" + word.length() + "\r\n").getBytes(ISO_8859_1));
+            for (int at = 0; at < word.length(); at += PIECE_BYTES) {
+                out.write(word.substring(at, Math.min(word.length(), at + PIECE_BYTES))
+                        .getBytes(ISO_8859_1));
+            }
+            out.write("\r\n".getBytes(ISO_8859_1));
+        }
+        out.flush();
     }
 
     /** Reads the next reply or message. */

@@ -7,6 +7,7 @@ import dev.varve.cli.Failure;
 import dev.varve.cli.Paths;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
+import dev.varve.commands.operations.ValueLimits;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.StartupException;
@@ -263,7 +264,9 @@ public final class ServeCommand implements Callable<Integer> {
             names = "--max-value-bytes",
             paramLabel = "SIZE",
             converter = Sizes.class,
-            description = "Largest value, up to 64 MiB. Default: 8MiB.")
+            description =
+                    "Largest value that is held whole, such as a field of a hash, up to 64 MiB. Default: an eighth"
+                            + " of the heap, such as 24MiB with --memory 512MiB, but 8MiB with less memory.")
     private @Nullable Long maxValue;
 
     @Option(
@@ -472,6 +475,10 @@ public final class ServeCommand implements Callable<Integer> {
             if (maxValue != null) {
                 store = store.withMaxValueBytes(bytes("--max-value-bytes", maxValue, StoreOptions.VALUE_BYTES_BOUND));
                 builder.maxStringBytes(store.maxValueBytes());
+            } else {
+                long heap = Runtime.getRuntime().maxMemory();
+                builder.maxValueBytes(
+                        ValueLimits.defaultValueBytes(memory == null ? heap : Math.min(heap, memory / 8 * 3)));
             }
             if (maxString != null) {
                 builder.maxStringBytes(bytes("--max-string-bytes", maxString, ServerOptions.STRING_BYTES_BOUND));

@@ -5,11 +5,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.cli.Console;
 import dev.varve.cli.Usage;
+import dev.varve.commands.operations.ValueLimits;
 import dev.varve.server.ServerOptions;
 import dev.varve.storage.io.Ticker;
 import java.io.InputStream;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class SizeOptionsTest {
@@ -30,6 +32,18 @@ class SizeOptionsTest {
         assertThat(options("--max-value-bytes=64KiB", "--max-string-bytes=2047MiB")
                         .maxStringBytes())
                 .isEqualTo(2047 * MIB);
+    }
+
+    @Test
+    void theDefaultForValuesIsAnEighthOfTheHeapAndChangesNoBudget() {
+        assertThat(Stream.of(96, 191, 192, 300, 512, 4096)
+                        .map(heap -> ValueLimits.defaultValueBytes((long) heap * MIB) / MIB))
+                .containsExactly(8, 8, 24, 32, 64, 64);
+        assertThat(options("--memory=511MiB").maxValueBytes()).isEqualTo(8 * MIB);
+        assertThat(options("--memory=512MiB").maxValueBytes()).isEqualTo(24 * MIB);
+        assertThat(options("--memory=512MiB").store().maxValueBytes()).isEqualTo(8 * MIB);
+        assertThat(options("--memory=512MiB", "--max-value-bytes=8MiB").maxValueBytes())
+                .isEqualTo(8 * MIB);
     }
 
     @Test

@@ -68,6 +68,11 @@ public interface EncodedOperation extends Operation {
         return false;
     }
 
+    /** Returns whether this sets many keys, and so has the limits of a transaction. */
+    default boolean setsMany() {
+        return false;
+    }
+
     /**
      * Returns the form that is sent after {@link Result.Failure#SEND_AGAIN}, with everything that the leader may lack.
      *

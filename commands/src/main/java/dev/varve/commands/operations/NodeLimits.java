@@ -18,6 +18,13 @@ public final class NodeLimits {
                 .shared(NodeLimits.class, () -> new NodeLimits(ValueLimits.of(store.options())));
     }
 
+    /** Returns the largest value that a node can replicate. It has the memory for that, whatever its own limit is. */
+    public static int capacityBytes(Store store) {
+        int byHeap = ValueLimits.defaultValueBytes(store.state().environment().heapBytes());
+        ValueLimits limits = of(store).own;
+        return Math.max(byHeap, Math.max(limits.valueBytesMax(), limits.writeBytesMax()));
+    }
+
     /** Takes the limits of a server, before it serves requests. */
     public void define(ValueLimits limits) {
         own = limits;

@@ -426,13 +426,14 @@ public final class CommandRouter {
         route();
     }
 
-    /** Begins a pass if commands wait for a place, and a forwarded command is long or is a slow script. */
+    /** Begins a pass if commands wait for a place, and a forwarded command is large, long or a slow script. */
     @GuardedBy("lock")
     private @Nullable Overtaking newOvertaking() {
         long now = ticker.nanos();
         long slowSince = now - TimeUnit.MILLISECONDS.toNanos(RETRY_MILLIS);
-        Predicate<RoutedCommand> isSlow = routed ->
-                routed.isLong(now) || (slowSince - routed.forwardedNanos >= 0 && Overtaking.hasScript(routed.command));
+        Predicate<RoutedCommand> isSlow = routed -> routed.needsTurn()
+                || routed.isLong(now)
+                || (slowSince - routed.forwardedNanos >= 0 && Overtaking.hasScript(routed.command));
         if (waiting.isEmpty() || forwarded.stream().noneMatch(isSlow)) {
             return null;
         }
@@ -524,7 +525,8 @@ public final class CommandRouter {
     @GuardedBy("lock")
     private boolean fitsSparePlace(RoutedCommand next) {
         return next.sizeBytes <= Overtaking.SMALL_BYTES_MAX
-                || inSparePlaces.stream().allMatch(routed -> routed.sizeBytes <= Overtaking.SMALL_BYTES_MAX);
+                || (!next.needsTurn()
+                        && inSparePlaces.stream().allMatch(routed -> routed.sizeBytes <= Overtaking.SMALL_BYTES_MAX));
     }
 
     /** Commands that have come back may have more places than there are. */

@@ -62,6 +62,7 @@ public final class ForwardedCommands {
     /** For each node, the deadlines in its last question, by the names of the commands. */
     private final Map<String, Map<String, Long>> renewed = new ConcurrentHashMap<>();
 
+    private volatile Consumer<String> largeArrivals = node -> {};
     private volatile LongConsumer floors = floor -> {};
     private volatile LongSupplier largeWriteSteps = () -> 0;
 
@@ -172,9 +173,17 @@ public final class ForwardedCommands {
         largeWriteSteps = steps;
     }
 
+    /** Reports the sender of each command that has needed a {@linkplain ForwardingTurns turn}. */
+    void onLargeArrival(Consumer<String> listener) {
+        largeArrivals = listener;
+    }
+
     /** Handles the message {@link dev.varve.replication.messages.MessageIds#FORWARD}. */
     public void asked(String from, byte[] body, CallHandler.Reply reply) {
         CommandCodec.Forwarded forwarded = CommandCodec.decode(body, decoder);
+        if (body.length > ForwardingTurns.FREE_BYTES) {
+            largeArrivals.accept(from);
+        }
         long deadlineNanos = decisions.nanos() + TimeUnit.MILLISECONDS.toNanos(forwarded.timeoutMillis());
         Received received = new Received(from, forwarded, deadlineNanos, reply);
         synchronized (this) {

@@ -5,9 +5,11 @@ import dev.varve.commands.Outcome;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.messages.ProgressCodec;
+import dev.varve.replication.rpc.Tasks;
 import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreOptions;
 import java.util.List;
 import java.util.function.Consumer;
 
@@ -27,13 +29,15 @@ public abstract class Forwarding implements CommandRouter.Ways {
     private static final int PROGRESS_MILLIS_MAX = 1000;
 
     private final RaftTransport transport;
+    private final ForwardingTurns turns;
     private final long bytesMax;
 
     /**
      * @param transport calls the group
      * @param writeBytesMax the size of the largest write
      */
-    protected Forwarding(RaftTransport transport, int writeBytesMax) {
+    protected Forwarding(RaftTransport transport, ForwardingTurns turns, int writeBytesMax) {
+        this.turns = turns;
         this.transport = transport;
         this.bytesMax = 2L * writeBytesMax + FORWARD_MARGIN_BYTES;
     }
@@ -48,16 +52,48 @@ public abstract class Forwarding implements CommandRouter.Ways {
 
     @Override
     public final void forward(String to, Command command, int timeoutMillis, CommandRouter.Arrival arrival) {
+        long bytes = command.sizeBytes();
+        if (bytes <= ForwardingTurns.FREE_BYTES) {
+            send(to, command, timeoutMillis, bytesMax, arrival, () -> {});
+            return;
+        }
+        ForwardingTurns.Turn turn = turns.new Turn(to, timeoutMillis);
+        var _ = turn.begin(bytes, false).whenComplete((_, thrown) -> {
+            StoreException refusal = thrown == null ? null : Tasks.reason(thrown);
+            if (refusal == null || refusal.kind() == StoreException.Kind.UNSUPPORTED_VERSION) {
+                try {
+                    long limit =
+                            refusal == null ? 2L * StoreOptions.VALUE_BYTES_BOUND + FORWARD_MARGIN_BYTES : bytesMax;
+                    send(to, command, (int) Math.max(1, turn.deadline.leftMillis()), limit, arrival, turn::end);
+                    return;
+                } catch (RuntimeException | Error e) { // The router would keep the command's places for ever.
+                    refusal = Tasks.reason(e);
+                }
+            }
+            turn.end();
+            if (refusal.kind() == StoreException.Kind.TOO_LARGE) {
+                arrival.answered(new Outcome.Failed(refusal));
+            } else {
+                refused();
+                arrival.lost(true, "it has got no turn: " + refusal.getMessage());
+            }
+        });
+    }
+
+    /** @param ended runs when the call has ended */
+    private void send(
+            String to, Command command, int timeoutMillis, long limit, CommandRouter.Arrival arrival, Runnable ended) {
         byte[] body = CommandCodec.encode(new CommandCodec.Forwarded(timeoutMillis, command, floor()));
-        if (body.length > bytesMax) { // Sending it again would not help.
+        if (body.length > limit) { // Sending it again would not help.
             throw new StoreException(
                     StoreException.Kind.TOO_LARGE,
-                    "the write has " + body.length + " bytes as a message to the leader, the limit is " + bytesMax
-                            + "; raise --max-batch-bytes");
+                    "the write has " + body.length + " bytes as a message to the leader, the limit is " + limit
+                            + "; raise --max-batch-bytes, or upgrade all nodes");
         }
         transport.call(to, MessageIds.FORWARD, body, Math.max(timeoutMillis, FORWARD_MILLIS_MIN), new CallCallback() {
             @Override
             public void answered(byte[] answer) {
+                ended.run();
                 Outcome decoded;
                 try {
                     decoded = CommandCodec.decodeAnswer(answer, command);
@@ -74,6 +110,7 @@ public abstract class Forwarding implements CommandRouter.Ways {
 
             @Override
             public void failed(boolean unsent, String why) {
+                ended.run();
                 refused();
                 arrival.lost(unsent, why);
             }
@@ -81,6 +118,7 @@ public abstract class Forwarding implements CommandRouter.Ways {
             // The command fails, since a later one of its connection may have passed it.
             @Override
             public void busy(String why) {
+                ended.run();
                 arrival.answered(new Outcome.Failed(new StoreException(
                         StoreException.Kind.OVERLOADED,
                         "the leader is overloaded (" + why + "); nothing was written. Try again later")));

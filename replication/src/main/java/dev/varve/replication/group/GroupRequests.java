@@ -38,6 +38,7 @@ import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -98,6 +99,7 @@ public final class GroupRequests {
             ReplicaNode replica,
             RaftTransport transport,
             Peers peers,
+            ForwardingTurns turns,
             Environment environment,
             int electionMillis,
             Supplier<@Nullable String> leader,
@@ -129,13 +131,14 @@ public final class GroupRequests {
         this.decisions =
                 new LeaderSequencer(sequencer, rounds, replica::leadingTerm, this::proposer, environment.ticker());
         this.room = resources.shared(WaitingRoom.class, () -> new WaitingRoom(resources::isShared));
-        this.router = router(new Ways(transport, ValueLimits.of(store.options()).writeBytesMax()));
+        this.router = router(
+                new Ways(transport, turns, ValueLimits.of(store.options()).writeBytesMax()));
         TimeRounds time = new TimeRounds(
                 overdue, decisions, peers, transport.shard(), leader, answer -> replica.readIndex(false, answer));
         this.timeRounds = new ReadRounds(time, answerMillis, environment.ticker(), transport::schedule);
         sequencer.expiry().start();
         sequencer.sweeper().start();
-        transport.onLargeMessage(environment.heapBytes() / 32, sequencer::countCopy); // A few would fill the heap.
+        replica.onLargeMessage(sequencer::countCopy);
         transport.handle(MessageIds.TIME, TimeRounds.CALL.handledBy(_ -> time.log()));
         int requestBytes = state.limits().writeBytesMax();
         this.forwarded = new ForwardedCommands(
@@ -144,6 +147,7 @@ public final class GroupRequests {
                 transport::schedule,
                 decoder,
                 node -> knowsLongWrites(node) ? Integer.MAX_VALUE : requestBytes);
+        forwarded.onLargeArrival(turns::arrived);
         transport.limitApart(MessageIds.FORWARD);
         transport.handle(MessageIds.FORWARD, forwarded::asked);
         transport.handle(MessageIds.PROGRESS, forwarded::askedForProgress);
@@ -208,8 +212,8 @@ public final class GroupRequests {
     /** The routes of commands from this node. */
     private final class Ways extends Forwarding {
 
-        Ways(RaftTransport transport, int writeBytesMax) {
-            super(transport, writeBytesMax);
+        Ways(RaftTransport transport, ForwardingTurns turns, int writeBytesMax) {
+            super(transport, turns, writeBytesMax);
         }
 
         @Override
@@ -370,6 +374,16 @@ public final class GroupRequests {
     /** See {@link WriteSequencer#raiseLevelBy}. */
     public void raiseLevelBy(WriteSequencer.Raising way) {
         sequencer.raiseLevelBy(way);
+    }
+
+    /** See {@link WriteSequencer#reserveLarge}. */
+    public Runnable reserveLarge(long bytes, Runnable reserved) {
+        return sequencer.reserveLarge(bytes, reserved);
+    }
+
+    /** See {@link WriteSequencer#allowValuesBy}. */
+    public void allowValuesBy(IntConsumer way) {
+        sequencer.allowValuesBy(way);
     }
 
     /** Returns the counts for ranks, which readers share with the writes. */

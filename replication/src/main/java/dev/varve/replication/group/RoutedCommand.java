@@ -89,8 +89,16 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
     }
 
     long places() {
+        if (needsTurn()) { // No later command of its tenant may pass while it waits.
+            return CommandRouter.FORWARDED_MAX;
+        }
         long heapBytes = HeapBudget.arrayBytes(sizeBytes);
         return Math.clamp(Math.ceilDiv(heapBytes, router.placeBytes), 1, CommandRouter.FORWARDED_MAX);
+    }
+
+    /** See {@link ForwardingTurns}. */
+    boolean needsTurn() {
+        return sizeBytes > ForwardingTurns.FREE_BYTES;
     }
 
     /** Returns the time until the deadline, which the sender may have moved. */

@@ -42,8 +42,9 @@ public final class WaitingRoom {
         return new Part();
     }
 
+    /** The largest command must fit beside small ones. The memory for requests has counted all of it. */
     private static long roomBytes(RoutedCommand routed) {
-        return Math.max(routed.sizeBytes, WAITING_BYTES_MAX / WAITING_MAX);
+        return Math.clamp(routed.sizeBytes, WAITING_BYTES_MAX / WAITING_MAX, ForwardingTurns.FREE_BYTES);
     }
 
     /** The part of the room that one router holds. Guarded by that router's lock. */

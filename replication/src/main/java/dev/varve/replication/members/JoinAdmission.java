@@ -1,5 +1,6 @@
 package dev.varve.replication.members;
 
+import dev.varve.commands.operations.ValueLimitRow;
 import dev.varve.replication.messages.GrowingPause;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.raft.ReplicaNode;
@@ -144,6 +145,10 @@ public final class JoinAdmission {
         } else if (replica.leadingTerm() != 0
                 && request.level() < replica.state().clusterLevel()) {
             words = tooOld(from, request.level(), replica.state().clusterLevel());
+        } else if (replica.leadingTerm() != 0 && newcomer != null && request.valueBytes() < valueBytes()) {
+            words = "node '" + from + "' has memory for values of " + request.valueBytes()
+                    + " bytes, but those of the cluster may have " + valueBytes()
+                    + "; start it with a larger --memory, or with --max-value-bytes " + valueBytes();
         } else if (newcomer != null && newcomer.isSecond()) {
             words = "node '" + from + "' runs already, at " + addresses.words(from)
                     + "; stop it there, or start this one with another --node-id";
@@ -171,6 +176,10 @@ public final class JoinAdmission {
                         trouble,
                         epoch)
                 .encode());
+    }
+
+    private int valueBytes() {
+        return ValueLimitRow.read(replica.state());
     }
 
     private Map<String, String> addressesOfMembers() {

@@ -25,9 +25,17 @@ final class JoinProtocol {
      * @param address the address at which it listens; empty if it does not know it
      * @param expectedBy a member that has the node among its {@code --peers}, or empty
      * @param epoch the epoch of its term
+     * @param valueBytes the largest value that it can replicate; 0 if it does not say
      */
     record Request(
-            String member, boolean wasMember, long lastIndex, int level, String address, String expectedBy, int epoch) {
+            String member,
+            boolean wasMember,
+            long lastIndex,
+            int level,
+            String address,
+            String expectedBy,
+            int epoch,
+            int valueBytes) {
 
         byte[] encode() {
             BodyWriter out = new BodyWriter(128)
@@ -37,13 +45,22 @@ final class JoinProtocol {
                     .i32(level)
                     .text(address)
                     .text(expectedBy);
-            return withEpoch(out, epoch);
+            return valueBytes == 0
+                    ? withEpoch(out, epoch)
+                    : out.i32(epoch).i32(valueBytes).bytes();
         }
 
         static Request decode(byte[] body) {
             BodyReader in = new BodyReader(body);
             return new Request(
-                    in.text(), in.u8() != 0, in.i64(), in.i32Or(0), in.textOr(""), in.textOr(""), in.i32Or(0));
+                    in.text(),
+                    in.u8() != 0,
+                    in.i64(),
+                    in.i32Or(0),
+                    in.textOr(""),
+                    in.textOr(""),
+                    in.i32Or(0),
+                    in.i32Or(0));
         }
     }
 

@@ -37,6 +37,10 @@ public final class JoinRequester {
     private final KnownMembers known;
     private final String member;
     private final String own;
+
+    /** The largest value that this node can replicate. */
+    private final int valueBytes;
+
     private final PeerAddressBook addresses;
     private final Executor blocking;
     private final Consumer<String> onBehind;
@@ -71,12 +75,14 @@ public final class JoinRequester {
             PeerAddressBook addresses,
             Executor blocking,
             Ticker ticker,
+            int valueBytes,
             Consumer<String> onBehind) {
         this.replica = replica;
         this.transport = transport;
         this.known = known;
         this.member = known.self();
         this.own = own;
+        this.valueBytes = valueBytes;
         this.addresses = addresses;
         this.blocking = blocking;
         this.onBehind = onBehind;
@@ -173,7 +179,14 @@ public final class JoinRequester {
         long lastIndex = replica.state().log().lastIndex();
         // The node names the highest level that it can read, since --max-level only prevents a raise.
         byte[] body = new JoinProtocol.Request(
-                        member, known.isSettled(), lastIndex, ClusterLevel.HIGHEST, own, expectedBy, replica.epoch())
+                        member,
+                        known.isSettled(),
+                        lastIndex,
+                        ClusterLevel.HIGHEST,
+                        own,
+                        expectedBy,
+                        replica.epoch(),
+                        valueBytes)
                 .encode();
         transport.call(peer, MessageIds.JOIN, body, JoinProtocol.ANSWER_MILLIS, new CallCallback() {
             @Override

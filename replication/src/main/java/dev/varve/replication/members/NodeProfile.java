@@ -48,10 +48,11 @@ public record NodeProfile(
         this(maxLevel, certificates, decoder, NodeObserver.NONE, null);
     }
 
-    /** Gives the limits for values to the node that has just opened its first store. */
+    /** Gives the limits for values to a store that was just opened, and to its node. */
     public void defineLimits(Store store) {
         if (limits != null) {
             NodeLimits.of(store).define(limits);
+            store.writer().limitValues(limits.valueBytesMax(), limits.stringBytesMax());
         }
     }
 

@@ -128,11 +128,20 @@ public final class MessageIds {
     /** Asks the leader of a shard for the size of a range of its keys. */
     public static final int SHARD_RANGE_SIZE = 117;
 
+    /** Asks a node for the largest value that it can replicate. */
+    public static final int VALUE_CAPACITY = 118;
+
+    /** Asks the leader of the root to raise the cluster's limit for values. */
+    public static final int VALUE_LIMIT = 119;
+
+    /** Asks a node for the turn to forward a large command, or ends that turn. */
+    public static final int FORWARD_TURN = 120;
+
     /**
      * The highest number that a node answers, which it reports in its status. Nodes of 0.4.0 report {@link #PROGRESS},
      * but also answer the messages of shards up to {@link #SHARD_COMPARE}.
      */
-    public static final int NEWEST = SHARD_RANGE_SIZE;
+    public static final int NEWEST = FORWARD_TURN;
 
     /** The highest number that nodes answer that do not report one. */
     public static final int NEWEST_UNREPORTED = RELEASE;

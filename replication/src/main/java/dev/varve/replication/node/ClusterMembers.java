@@ -2,9 +2,11 @@ package dev.varve.replication.node;
 
 import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.Sender;
+import dev.varve.commands.operations.NodeLimits;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.levels.ExpiryLevel;
 import dev.varve.replication.levels.LevelRaising;
+import dev.varve.replication.levels.ValueLimitRaising;
 import dev.varve.replication.members.ClusterOptions;
 import dev.varve.replication.members.ClusterView;
 import dev.varve.replication.members.InitialCatchUp;
@@ -66,6 +68,7 @@ final class ClusterMembers {
     private final LogSpace space;
     private final Membership membership;
     private final LevelRaising levels;
+    private final ValueLimitRaising valueLimit;
     private final LeaderTime time;
     private final ExpiryLevel expiryLevel;
     private final InitialCatchUp initialCatchUp;
@@ -107,8 +110,16 @@ final class ClusterMembers {
         this.register = new MemberRegister(replica, blocking);
         this.addresses = new MemberAddresses(replica, register, book, transport, blocking, options.told());
         peers.onAsked(addresses::heard);
-        this.joining =
-                new JoinRequester(replica, transport, known, options.told(), book, blocking, ticker, fetcher::behind);
+        this.joining = new JoinRequester(
+                replica,
+                transport,
+                known,
+                options.told(),
+                book,
+                blocking,
+                ticker,
+                NodeLimits.capacityBytes(store),
+                fetcher::behind);
         this.admission = new JoinAdmission(
                 replica, transport, known, options.told(), register, book, statuses, blocking, ticker);
         admission.holdWhile(host.places()::holdsJoins);
@@ -126,6 +137,7 @@ final class ClusterMembers {
                 options.profile().maxLevel(),
                 peers::leader,
                 this::raise);
+        this.valueLimit = new ValueLimitRaising(store, host.peers(), known, admission, replica);
         this.expiryLevel = new ExpiryLevel(replica, known, statuses, levels, options.profile(), blocking);
     }
 
@@ -195,6 +207,10 @@ final class ClusterMembers {
     /** Raises the level of the cluster if needed; see {@link Replica#requireLevel}. */
     void requireLevel(int level, long deadlineNanos, Consumer<@Nullable StoreException> callback) {
         levels.require(level, TimeUnit.NANOSECONDS.toMillis(deadlineNanos - ticker.nanos()), callback);
+    }
+
+    ValueLimitRaising valueLimit() {
+        return valueLimit;
     }
 
     /** See {@link LevelRaising#adopt}. */

@@ -182,7 +182,6 @@ public final class ClusterNode implements ServedStore {
                         + store.state().shard()
                         + ": give the directory of the node with --data, which has the directory 'shards'");
             }
-            options.profile().defineLimits(store);
             users = new Users(store.state(), store.state().log().clock()::micros, coldReads);
             transport = listen(store, security).child();
         } catch (IOException | RuntimeException | Error e) {
@@ -230,7 +229,7 @@ public final class ClusterNode implements ServedStore {
                 addresses,
                 options.listen(),
                 new TransportOptions(
-                        Math.max(defaults.maxFrameBytes(), frameBytes),
+                        ReplicatedStore.FRAME_BYTES_MAX,
                         defaults.maxCallsInFlight(),
                         Math.max(defaults.maxPendingBytes(), 2 * frameBytes),
                         defaults.maxConnections(),

@@ -8,6 +8,8 @@ import dev.varve.commands.OverdueKeys;
 import dev.varve.commands.SequencerStats;
 import dev.varve.commands.SystemRows;
 import dev.varve.commands.collections.StoredCounts;
+import dev.varve.commands.operations.NodeLimits;
+import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.shards.ShardView;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.Users;
@@ -72,6 +74,9 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     /** Space in a frame beside the largest write. */
     private static final int FRAME_MARGIN_BYTES = 8 << 20;
 
+    /** Each node accepts the messages of any options, so that a restart with less memory cannot stop its log. */
+    static final int FRAME_BYTES_MAX = 2 * StoreOptions.VALUE_BYTES_BOUND + FRAME_MARGIN_BYTES;
+
     /** Entries that are not applied or not durable may take this part of a small memory budget. */
     private static final int LOG_MEMORY_DIVISOR = 8;
 
@@ -134,6 +139,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         this.store = store;
         this.transport = transport;
         this.role = role;
+        options.profile().defineLimits(store);
         this.link = new ChildLink(store.state(), node, host, transport);
         this.revisions = new RevisionWaits(store::revision, environment.ticker(), transport::schedule);
         store.state()
@@ -149,7 +155,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                         options.electionMillis(),
                         Math.max(1, options.electionMillis() / 5),
                         options.logRetentionBytes(),
-                        logMemoryBytes(store.options(), environment.heapBytes())),
+                        logMemoryBytes(NodeLimits.of(store).own(), environment.heapBytes())),
                 transport,
                 environment,
                 store,
@@ -174,6 +180,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 raft,
                 transport,
                 host.peers(),
+                host.turns(),
                 environment,
                 options.electionMillis(),
                 peers::leader,
@@ -188,6 +195,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         requests.onRangeDelete(options.profile().observer()::deleted);
         requests.raiseLevelBy(
                 (level, callback) -> requireLevel(level, environment.ticker().nanos() + RAISE_NANOS, callback));
+        requests.allowValuesBy(bytes -> host.valueLimit().require(bytes));
         this.applied = new AppliedQuestions(host.peers(), transport, peers::others);
         applied.answer(revisions::await);
         this.snapshots = new SharedSnapshots(store, revisions, transport, coldReads, environment.ticker());
@@ -240,13 +248,15 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
     void closeRole() {}
 
     /** Returns the memory for entries. Those in flight must fit, or Raft would refuse some after accepting others. */
-    private static long logMemoryBytes(StoreOptions limits, long heapBytes) {
-        long entry = (long) Math.max(limits.maxBatchBytes(), limits.maxValueBytes()) + FRAME_MARGIN_BYTES;
+    private static long logMemoryBytes(ValueLimits limits, long heapBytes) {
+        long entry = (long) limits.writeBytesMax() + FRAME_MARGIN_BYTES;
         long part = Math.min(64L << 20, heapBytes / LOG_MEMORY_DIVISOR);
-        return Math.max(part, 2 * RaftProposer.ENTRIES_IN_FLIGHT * entry);
+        // The sequencer's budget keeps the large values in flight far below half of the heap.
+        long large = Math.min(heapBytes / 2, 2L * RaftProposer.ENTRIES_IN_FLIGHT * limits.usedBytesMax());
+        return Math.max(Math.max(part, large), 2 * RaftProposer.ENTRIES_IN_FLIGHT * entry);
     }
 
-    /** Returns the size of the largest message between replicas with these limits. */
+    /** Returns the size of the largest message between replicas with these limits, apart from large values. */
     static int frameBytes(StoreOptions limits) {
         return 2 * Math.max(limits.maxBatchBytes(), limits.maxValueBytes()) + FRAME_MARGIN_BYTES;
     }

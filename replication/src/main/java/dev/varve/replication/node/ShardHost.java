@@ -3,7 +3,9 @@ package dev.varve.replication.node;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.shards.PreparedKeys;
 import dev.varve.commands.users.Users;
+import dev.varve.replication.group.ForwardingTurns;
 import dev.varve.replication.group.ShardPlaces;
+import dev.varve.replication.levels.ValueLimitRaising;
 import dev.varve.replication.members.ShardStatuses;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Peers;
@@ -73,6 +75,7 @@ public final class ShardHost {
     private final Places places = new Places();
     private final NodeDirectory directory = new NodeDirectory(this);
     private final Peers peers;
+    private final ForwardingTurns turns;
     private final Map<Class<?>, Object> attachments = new ConcurrentHashMap<>();
     private volatile @Nullable Port port;
     private volatile BooleanSupplier knowsLeader = () -> false;
@@ -117,6 +120,34 @@ public final class ShardHost {
         this.timers = new Timers(node.options().node());
         this.members = new RootMembers(node.options().node(), this::rootReplica);
         this.peers = new Peers(directory, node.environment().ticker(), new Tasks(node(), node.blocking()));
+        this.turns = new ForwardingTurns(
+                peers,
+                timers::schedule,
+                () -> startedRoot().requests()::reserveLarge,
+                node.environment().heapBytes(),
+                node.environment().wallMicros());
+        serve(ForwardingTurns.CALL, turns::asked);
+        serve(ValueLimitRaising.RAISE, bytes -> valueLimit().raise(bytes));
+        serve(
+                ValueLimitRaising.CAPACITY,
+                _ -> CompletableFuture.completedFuture(valueLimit().capacityBytes()));
+    }
+
+    /** Returns the turns of large commands that travel from or to this node. */
+    public ForwardingTurns turns() {
+        return turns;
+    }
+
+    ValueLimitRaising valueLimit() {
+        return startedRoot().members().valueLimit();
+    }
+
+    private RootReplica startedRoot() {
+        RootReplica replica = rootReplica();
+        if (replica == null) {
+            throw new StoreException(StoreException.Kind.OVERLOADED, "the node is starting; nothing was written");
+        }
+        return replica;
     }
 
     /** Returns the calls to other nodes, which last as long as this one. */

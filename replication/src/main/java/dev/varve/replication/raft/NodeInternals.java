@@ -9,10 +9,12 @@ import com.alipay.sofa.jraft.core.BallotBox;
 import com.alipay.sofa.jraft.core.NodeImpl;
 import com.alipay.sofa.jraft.core.ReadOnlyServiceImpl;
 import com.alipay.sofa.jraft.core.Replicator;
+import com.alipay.sofa.jraft.core.ReplicatorGroupImpl;
 import com.alipay.sofa.jraft.entity.LogEntry;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.ReadIndexState;
 import com.alipay.sofa.jraft.entity.Task;
+import com.alipay.sofa.jraft.option.ReplicatorOptions;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexResponse;
 import com.alipay.sofa.jraft.rpc.RpcResponseClosure;
@@ -45,6 +47,7 @@ final class NodeInternals {
     private static final Method STEP_DOWN = method(NodeImpl.class, "increaseTermTo", long.class, Status.class);
     private static final Method PRE_VOTE = method(NodeImpl.class, "preVote");
     private static final Field REPLICATORS = field(NodeImpl.class, "replicatorGroup");
+    private static final Field REPLICATOR_OPTIONS = field(ReplicatorGroupImpl.class, "commonOptions");
     private static final Field LOG = field(NodeImpl.class, "logManager");
     private static final Field ENTRIES = field(LogManagerImpl.class, "logsInMemory");
     private static final Field LOG_LOCK = field(LogManagerImpl.class, "readLock");
@@ -100,6 +103,11 @@ final class NodeInternals {
 
     LogManager log() {
         return (LogManager) read(LOG, node);
+    }
+
+    /** Replaces the log of the replicators that start from now on. */
+    void setReplicatedLog(LogManager view) {
+        ((ReplicatorOptions) read(REPLICATOR_OPTIONS, replicators())).setLogManager(view);
     }
 
     /** Returns the lock that a reader of the log takes. */

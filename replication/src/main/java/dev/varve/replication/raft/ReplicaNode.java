@@ -46,6 +46,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -88,6 +89,7 @@ public final class ReplicaNode implements AutoCloseable {
     private final Listener listener;
     private final LogMembers members;
     private final EntryMemory.Part memory;
+    private final LargeEntries largeEntries;
     private final VarveLogStorage storage;
     private final AppendEntriesRequestProcessor appends = new AppendEntriesRequestProcessor(null);
     private final PeerId self;
@@ -217,6 +219,10 @@ public final class ReplicaNode implements AutoCloseable {
         this.self = RaftSettings.peer(store.nodeId());
         EntryMemory entries = state.resources().shared(EntryMemory.class, EntryMemory::new);
         this.memory = entries.join();
+        this.largeEntries = state.resources()
+                .shared(
+                        LargeEntries.class,
+                        () -> new LargeEntries(environment.heapBytes(), environment.ticker()::nanos));
         LongSupplier messages = transport.largeCallBytes();
         HeapBudget.of(store).count(entries, () -> entries.unappliedBytes() + messages.getAsLong());
         long recentBytes = RaftSettings.recentBytes(environment.heapBytes());
@@ -316,6 +322,11 @@ public final class ReplicaNode implements AutoCloseable {
         if (members.include(store.nodeId(), Long.MAX_VALUE)) {
             startedAsMember = true;
         }
+        NodeInternals internals = new NodeInternals(node);
+        internals.setReplicatedLog(largeEntries.viewOf(
+                internals.log(), task -> transport.schedule(() -> onPool(task), LargeEntries.RETRY_MILLIS)));
+        largeEntries.join(this);
+        onLargeMessage(bytes -> {});
         memory.countUnapplied(node::unappliedBytes);
         state.scrubber().add(vote.name(), vote::verify);
         transport.repeat(closed::get, LOOK_MILLIS, this::look);
@@ -324,6 +335,14 @@ public final class ReplicaNode implements AutoCloseable {
             int tickMillis = Math.max(1, options.electionMillis() / RaftSettings.SHARD_HEARTBEATS);
             transport.repeat(closed::get, tickMillis, shortcuts::sendHeartbeats);
         }
+    }
+
+    /** Reports the messages of which a few would fill the heap; see {@link RaftTransport#onLargeMessage}. */
+    public void onLargeMessage(LongConsumer counter) {
+        transport.onLargeMessage(environment.heapBytes() / LargeEntries.HEAP_DIVISOR, bytes -> {
+            largeEntries.count(this, bytes);
+            counter.accept(bytes);
+        });
     }
 
     /** Checks disk space and elections. */
@@ -679,6 +698,7 @@ public final class ReplicaNode implements AutoCloseable {
         transport.take(Shortcut.NONE);
         truncation.close();
         memory.close();
+        largeEntries.leave(this);
         if (silently) {
             transport.close();
             storage.shutdown();

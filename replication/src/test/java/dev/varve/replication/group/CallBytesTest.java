@@ -9,6 +9,7 @@ import dev.varve.commands.users.UserChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.replication.levels.LevelRaising;
 import dev.varve.replication.levels.LevelRequests;
+import dev.varve.replication.levels.ValueLimitRaising;
 import dev.varve.replication.messages.UserCodec;
 import dev.varve.replication.reconfiguration.MemberChange;
 import dev.varve.replication.reconfiguration.Membership;
@@ -27,7 +28,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Pins the messages of members, users and levels. Version 0.4.0 has these bytes, so no line of the file changes. */
+/** Pins the messages of members, users and levels. Releases have these bytes, so no line of the file changes. */
 class CallBytesTest {
 
     private static final Sender SENDER = new Sender("u", 2, 3);
@@ -58,6 +59,11 @@ class CallBytesTest {
         request("cursor", CursorQuestions.CALL, new CursorQuestions.Question(6, "u"));
         answer("unknown cursor", CursorQuestions.CALL, Optional.empty());
         answer("key of a cursor", CursorQuestions.CALL, Optional.of(new byte[] {'k'}));
+        answer("capacity for values", ValueLimitRaising.CAPACITY, 24 << 20);
+        request("limit for values", ValueLimitRaising.RAISE, 9 << 20);
+        answer("limit for values raised", ValueLimitRaising.RAISE, 24 << 20);
+        request("turn", ForwardingTurns.CALL, new ForwardingTurns.Request("a/1", 10 << 20, true));
+        answer("turn begun", ForwardingTurns.CALL, Empty.EMPTY);
         request("users of a shard", ShardUsers.WRITE, new ShardUsers.Request(5, 0));
         request("users of a child", ShardUsers.WRITE_FOR_CHILD, new ShardUsers.Request(5, 8));
         GoldenFile.compare("calls.txt", lines.toString());

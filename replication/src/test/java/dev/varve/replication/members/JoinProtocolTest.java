@@ -22,7 +22,7 @@ class JoinProtocolTest {
 
     @Test
     void theMessagesHaveTheBytesThatReleasedVersionsExpect() {
-        JoinProtocol.Request request = new JoinProtocol.Request("b:1", true, 7, 3, "h:1", "a", 0);
+        JoinProtocol.Request request = new JoinProtocol.Request("b:1", true, 7, 3, "h:1", "a", 0, 0);
         String requestBytes = "0300623a31" + "01" + "0700000000000000" + "03000000" + "0300683a31" + "010061";
         assertThat(HEX.formatHex(request.encode())).isEqualTo(requestBytes);
         assertThat(JoinProtocol.Request.decode(HEX.parseHex(requestBytes))).isEqualTo(request);
@@ -35,16 +35,23 @@ class JoinProtocolTest {
 
     @Test
     void aRecoveredRootAddsItsEpoch() {
-        JoinProtocol.Request request = new JoinProtocol.Request("b:1", true, 7, 3, "h:1", "a", 2);
+        JoinProtocol.Request request = new JoinProtocol.Request("b:1", true, 7, 3, "h:1", "a", 2, 0);
         JoinProtocol.Answer answer = new JoinProtocol.Answer(true, "x", Map.of(), false, "y", 3);
         assertThat(JoinProtocol.Request.decode(request.encode())).isEqualTo(request);
         assertThat(JoinProtocol.Answer.decode(answer.encode())).isEqualTo(answer);
     }
 
     @Test
+    void theLargestValueFollowsTheEpochAlsoIfThatIsZero() {
+        JoinProtocol.Request request = new JoinProtocol.Request("b:1", true, 7, 9, "", "a", 0, 24 << 20);
+        assertThat(HEX.formatHex(request.encode())).endsWith("010061" + "00000000" + "00008001");
+        assertThat(JoinProtocol.Request.decode(request.encode())).isEqualTo(request);
+    }
+
+    @Test
     void theShorterMessagesOfTheFirstVersionAreUnderstood() {
         assertThat(JoinProtocol.Request.decode(HEX.parseHex("0300623a31" + "00" + "0700000000000000")))
-                .isEqualTo(new JoinProtocol.Request("b:1", false, 7, 0, "", "", 0));
+                .isEqualTo(new JoinProtocol.Request("b:1", false, 7, 0, "", "", 0, 0));
         assertThat(JoinProtocol.Answer.decode(HEX.parseHex("00" + "010078")))
                 .isEqualTo(new JoinProtocol.Answer(false, "x", Map.of(), false, "", 0));
     }

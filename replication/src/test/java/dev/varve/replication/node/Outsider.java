@@ -51,7 +51,7 @@ public final class Outsider implements AutoCloseable {
         board = board(own, Set.of("a"));
         known = new KnownMembers(store.nodeId());
         PeerAddressBook addresses = new PeerAddressBook(Map.of("a", other.address()));
-        joining = new JoinRequester(replica, own, known, "", addresses, Runnable::run, Ticker.system(), from -> {});
+        joining = new JoinRequester(replica, own, known, "", addresses, Runnable::run, Ticker.system(), 0, from -> {});
     }
 
     /** A node that belongs to no group, with its store. */

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.fail;
 
 import com.alipay.sofa.jraft.rpc.Connection;
 import com.alipay.sofa.jraft.rpc.RpcContext;
@@ -15,9 +16,11 @@ import dev.varve.commands.Command;
 import dev.varve.commands.Outcome.Failed;
 import dev.varve.replication.group.CommandRouter;
 import dev.varve.replication.group.Forwarding;
+import dev.varve.replication.group.ForwardingTurns;
 import dev.varve.replication.group.WaitingRoom;
 import dev.varve.replication.messages.Commands;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.rpc.Calls;
 import dev.varve.storage.StoreException;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
@@ -179,7 +182,11 @@ class ShardTransportTest {
     /** Forwards all commands to b. */
     private static final class ToB extends Forwarding {
         ToB(RaftTransport transport) {
-            super(transport, 1024);
+            super(
+                    transport,
+                    new ForwardingTurns(
+                            Calls.of(transport), transport::schedule, () -> fail("no command is large"), 1 << 30, 0),
+                    1024);
         }
 
         @Override

@@ -80,6 +80,7 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
 
     private long entriesBytes;
     private long sizeBytes;
+    private long largestBytes;
 
     /**
      * @param memory the budget of large requests
@@ -262,7 +263,9 @@ final class BatchBuilder implements BatchPutJson.Sink, BatchJson.Sink {
     /** Adds to the size of the write and to its memory. */
     private void count(long bytes, int entryBytes) {
         sizeBytes += bytes;
-        if (sizeBytes > limits.writeBytesMax()) {
+        largestBytes = Math.max(largestBytes, bytes);
+        // One large value may exceed a batch, if little comes with it.
+        if (sizeBytes > limits.writeBytesMax() && sizeBytes - largestBytes > limits.writeBytesMax() / 8) {
             throw Limits.batchTooLarge(-1, limits);
         }
         neededBytes += entryBytes;

@@ -73,7 +73,7 @@ enum BodyRule {
 
         @Override
         ProblemException tooLarge(long actualBytes, SizeLimits limits) {
-            return Limits.batchBodyTooLarge(actualBytes, limits, 2);
+            return Limits.batchBodyTooLarge(actualBytes, bytesMax(limits), 2);
         }
     },
 
@@ -81,7 +81,7 @@ enum BodyRule {
     OPERATIONS {
         @Override
         long bytesMax(SizeLimits limits) {
-            return 2 * Limits.batchBodyBytesMax(limits);
+            return Limits.operationsBodyBytesMax(limits);
         }
 
         @Override
@@ -91,7 +91,7 @@ enum BodyRule {
 
         @Override
         ProblemException tooLarge(long actualBytes, SizeLimits limits) {
-            return Limits.batchBodyTooLarge(actualBytes, limits, 4);
+            return Limits.batchBodyTooLarge(actualBytes, bytesMax(limits), 4);
         }
     };
 

@@ -18,7 +18,11 @@ final class Limits {
 
     static ProblemException valueTooLarge(long actualBytes, SizeLimits limits) {
         return tooLarge(
-                ErrorCode.VALUE_TOO_LARGE, "The value has ", actualBytes, limits.valueBytesMax(), "--max-value-bytes");
+                ErrorCode.VALUE_TOO_LARGE,
+                "The value has ",
+                actualBytes,
+                limits.valueBytesMax(),
+                "--max-value-bytes, whose default grows with --memory");
     }
 
     /** An explicit limit of values is also that of strings, unless these have their own. */
@@ -49,13 +53,18 @@ final class Limits {
         return 2L * limits.writeBytesMax();
     }
 
+    /** The maximum size of a batch that names its operations. It may have one value of the largest size as base64. */
+    static long operationsBodyBytesMax(SizeLimits limits) {
+        return Math.max(2 * batchBodyBytesMax(limits), limits.valueBytesMax() / 3 * 4L + limits.writeBytesMax() / 8);
+    }
+
     /** @param times how many times as large as the batch its JSON may be */
-    static ProblemException batchBodyTooLarge(long actualBytes, SizeLimits limits, int times) {
+    static ProblemException batchBodyTooLarge(long actualBytes, long limitBytes, int times) {
         return tooLarge(
                 ErrorCode.BATCH_TOO_LARGE,
                 "The JSON of the batch has ",
                 actualBytes,
-                (long) times * limits.writeBytesMax(),
+                limitBytes,
                 "--max-batch-bytes, which allows " + (times == 2 ? "twice" : times + " times")
                         + " its value for the JSON");
     }

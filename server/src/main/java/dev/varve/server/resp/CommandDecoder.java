@@ -357,6 +357,11 @@ final class CommandDecoder {
         return bytes - (partial == null ? 0 : partial.length - filled) - skipped;
     }
 
+    /** Returns whether the current command is {@code MSET}, or one of its variants. Its name must have arrived. */
+    boolean setsMany() {
+        return new String(lastName, StandardCharsets.ISO_8859_1).regionMatches(true, 0, "mset", 0, 4);
+    }
+
     /** Allows the current command to have so many bytes. */
     void grant(long newBytes) {
         granted = newBytes;

@@ -57,7 +57,9 @@ final class CommandDispatcher {
         boolean accepted = false;
         try {
             if (decoder.isDropped()) {
-                String tooLarge = connection.server().tooLarge("the command", decoder.bytes(), decoder.memoryBytes());
+                String tooLarge = connection
+                        .server()
+                        .tooLarge("the command", decoder.setsMany(), decoder.bytes(), decoder.memoryBytes());
                 throw new CommandException(tooLarge != null ? tooLarge : RespServer.noMemory("the command"));
             }
             if (command == null) {

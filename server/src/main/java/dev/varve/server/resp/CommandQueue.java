@@ -137,7 +137,7 @@ final class CommandQueue {
             return;
         }
         connection.reader().releaseLease(); // The arguments are counted here from now on.
-        String tooLarge = connection.server().tooLarge("the transaction", sizeBytes, memoryBytes);
+        String tooLarge = connection.server().tooLarge("the transaction", true, sizeBytes, memoryBytes);
         if (tooLarge != null || !share.tryHold(memoryBytes, true)) {
             giveUp(PREVIOUS_ERRORS);
             throw new CommandException(tooLarge != null ? tooLarge : RespServer.noMemory("the transaction"));

@@ -303,7 +303,7 @@ final class CommandReader extends Intake {
         }
         long bytes = decoder.memoryBytes();
         request = request == null ? connection.newRequest() : request;
-        if (connection.server().tooLarge("the command", decoder.bytes(), bytes) != null) {
+        if (connection.server().tooLarge("the command", decoder.setsMany(), decoder.bytes(), bytes) != null) {
             releaseLease();
             decoder.drop();
             awaitBody();
@@ -322,7 +322,7 @@ final class CommandReader extends Intake {
 
     /** Lets the command grow into its memory, but not beyond the limit for its size. */
     private void grant() {
-        long room = connection.server().commandBytesMax() - decoder.bytes();
+        long room = connection.server().commandBytesMax(decoder.setsMany()) - decoder.bytes();
         decoder.grant(decoder.memoryBytes() + Math.clamp(leaseBytes() - decoder.memoryBytes(), 0, room));
     }
 

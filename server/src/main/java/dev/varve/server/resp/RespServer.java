@@ -184,18 +184,20 @@ final class RespServer extends PortContext {
      * @param memoryBytes the memory that it needs
      */
     @Nullable
-    String tooLarge(String what, long sizeBytes, long memoryBytes) {
-        long max = commandBytesMax();
+    String tooLarge(String what, boolean setsMany, long sizeBytes, long memoryBytes) {
+        long max = commandBytesMax(setsMany);
         if (sizeBytes > max) {
             return "ERR " + what + " has " + sizeBytes + " bytes, but at most " + max
-                    + " are allowed. The server's option --max-batch-bytes sets the limit";
+                    + " are allowed. The server's options --max-batch-bytes and --max-value-bytes set the limit. The"
+                    + " default of the latter grows with --memory";
         }
         return memoryBytes > shareBytes() ? "ERR " + exceedsShare(what, memoryBytes) : null;
     }
 
-    /** The maximum size of a command or a transaction. */
-    long commandBytesMax() {
-        return Math.max(limits().writeBytesMax(), limits().valueBytesMax()) + ARGUMENTS_BYTES;
+    /** The maximum size of a command. A transaction or {@code MSET} sets many keys, and may be larger. */
+    long commandBytesMax(boolean setsMany) {
+        long bytes = Math.max(limits().writeBytesMax(), limits().valueBytesMax()) + ARGUMENTS_BYTES;
+        return setsMany ? Math.max(bytes, 2L * limits().valueBytesMax()) : bytes;
     }
 
     /** The memory that one command, one reply or one transaction may take. */

@@ -15,6 +15,7 @@ import dev.varve.redis.Task;
 import dev.varve.server.net.Refusals;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
+import dev.varve.service.SizeLimits;
 import dev.varve.service.WriteOutcome;
 import dev.varve.service.WriteTerms;
 import dev.varve.storage.KeyRange;
@@ -39,6 +40,9 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
 
     /** A write that no leader takes fails this much earlier, so that the client learns that nothing was written. */
     private static final long MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
+
+    /** A larger command or reply waits for its turn, and reports no progress. It gets the whole time of a request. */
+    private static final int LARGE_BYTES = 8 << 20;
 
     private static final Result DONE = Result.of(true);
     private static final Result NOT_DONE = Result.of(false);
@@ -85,6 +89,9 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
 
     @Override
     void start() {
+        if (request().sizeBytes() > LARGE_BYTES) {
+            deadlineNanos += connection.requestNanos() - connection.plans().writeNanos();
+        }
         if (connection.server().keys().hasRedisLevel() || !deletesRanges()) {
             submit();
         } else { // Another node may have raised the level. FLUSHDB must then leave the other databases alone.
@@ -114,11 +121,12 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
         boolean hasLevel = connection.server().keys().hasRedisLevel();
         choose(hasLevel ? Task.Form.DIRECT : Task.Form.OLDEST);
         PipedCommand first = commands.getFirst();
-        Write write = plainWrite(hasLevel);
+        boolean isLarge = exceedsBatch();
+        Write write = isLarge ? null : plainWrite(hasLevel);
         plain = write != null;
         raisesLevel = false;
         if (write == null) {
-            if (hasLevel && !onlySets()) {
+            if (isLarge || (hasLevel && !onlySets())) {
                 choose(Task.Form.CALL);
             }
             write = operations(hasLevel);
@@ -133,6 +141,19 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
                 .server()
                 .keys()
                 .write(first.caller, write, new WriteTerms(null, null, deadlineNanos - MARGIN_NANOS), this);
+    }
+
+    /** Returns whether a transaction or {@code MSET} exceeds a batch. Only as calls can it be logged in parts. */
+    private boolean exceedsBatch() {
+        if (operations == 1 || isShared()) {
+            return false;
+        }
+        List<Operation> own = commands.getFirst().submitted.operations();
+        long bytes = 0;
+        for (int i = 0; i < own.size(); i++) {
+            bytes += SizeLimits.CHANGE_BYTES + own.get(i).sizeBytes();
+        }
+        return bytes > connection.server().limits().writeBytesMax();
     }
 
     /** Returns whether all commands are such as {@code SET EX}. In their direct form the leader need not read. */
@@ -355,7 +376,9 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
         replyBytesMax = (int) Math.min(wanted, connection.server().shareBytes());
         deadlineNanos = connection.loop().now() + connection.requestNanos();
         withMemory(replyBytesMax, () -> {
-            deadlineNanos = connection.loop().now() + connection.plans().writeNanos();
+            boolean isLarge = Math.max(request().sizeBytes(), neededBytes) > LARGE_BYTES;
+            deadlineNanos = connection.loop().now()
+                    + (isLarge ? connection.requestNanos() : connection.plans().writeNanos());
             submit();
         });
     }

@@ -198,8 +198,8 @@ class KeyEventsTest extends WaitingFixture {
                     .mapToObj(i -> "some/key/" + i + " 1")
                     .collect(Collectors.joining(" "));
             assertThat(call(client, "MSET " + pairs)).contains("keyspace events", "--max-batch-bytes");
-            assertThat(call(client, "MSETNX " + pairs)).contains("keyspace events", "--max-batch-bytes");
             assertThat(call(client, "DBSIZE")).isEqualTo(":1");
+            assertThat(events(client, all, "MSETNX " + pairs)).hasSize(3000);
             assertThat(events(client, all, SET + "EA", "MSET " + pairs)).hasSize(1500);
         }
     }

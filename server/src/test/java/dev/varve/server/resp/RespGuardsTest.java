@@ -314,15 +314,15 @@ class RespGuardsTest {
     void aTransactionBeyondTheLimitIsDiscarded() throws Exception {
         String value = "x".repeat(1 << 20);
         other.call("MULTI");
-        for (int i = 0; i < 8; i++) {
+        for (int i = 0; i < 15; i++) {
             assertThat(other.call("SET", "k" + i, value)).isEqualTo("+QUEUED");
         }
-        assertThat(other.call("SET", "k8", value))
+        assertThat(other.call("SET", "k15", value))
                 .startsWith("-ERR the transaction has ")
                 .contains("--max-batch-bytes");
-        assertThat(other.call("SET", "k9", value)).isEqualTo("+QUEUED");
+        assertThat(other.call("SET", "k16", value)).isEqualTo("+QUEUED");
         assertThat(other.call("EXEC")).startsWith("-EXECABORT ");
-        assertThat(other.call("EXISTS", "k0", "k9")).isEqualTo(":0");
+        assertThat(other.call("EXISTS", "k0", "k16")).isEqualTo(":0");
     }
 
     @Test

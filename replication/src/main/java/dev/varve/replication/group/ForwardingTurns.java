@@ -1,0 +1,210 @@
+package dev.varve.replication.group;
+
+import dev.varve.commands.Outcome;
+import dev.varve.commands.WriteSequencer;
+import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Deadline;
+import dev.varve.replication.rpc.Empty;
+import dev.varve.replication.rpc.Peers;
+import dev.varve.replication.rpc.Rpc;
+import dev.varve.storage.StoreException;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/**
+ * Lets the nodes take turns at forwarding large commands to one node. A leader holds each command several times, so
+ * one from every node would fill its heap. A command waits on the node of its client, which has reserved memory for it.
+ *
+ * <p>With shards, a node leads some groups and follows others. So each large command first gets a turn of the whole
+ * cluster, from the leader of the root. Thread-safe.
+ */
+public final class ForwardingTurns {
+
+    /** A larger command needs a turn. */
+    public static final int FREE_BYTES = 9 << 20;
+
+    /**
+     * Asks for a turn, or ends it.
+     *
+     * @param name unique in the cluster
+     * @param bytes the size of the command; 0 ends the turn, or the wait for it
+     * @param ofCluster true for a turn of the whole cluster, false for one of the callee
+     */
+    public record Request(String name, long bytes, boolean ofCluster) {}
+
+    /** The answer comes when the turn begins. */
+    public static final Rpc<Request, Empty> CALL = Rpc.of(
+            MessageIds.FORWARD_TURN,
+            Codec.ofFields(
+                    (out, it) -> out.text(it.name).i64(it.bytes).flag(it.ofCluster),
+                    in -> new Request(in.text(), in.i64(), in.u8() != 0)),
+            Codec.EMPTY.orFailure());
+
+    /** A turn ends after this time, since its node may have died. */
+    private static final long TURN_MILLIS = 10_000;
+
+    /** A wait ends this long before the deadline, so that the client learns that nothing was written. */
+    private static final int MARGIN_MILLIS = 500;
+
+    private static final int HEAP_DIVISOR = 16;
+
+    /** The message, the encoded operation in it, and its arguments. */
+    private static final int DECODING_COPIES = 3;
+
+    private final Peers peers;
+    private final ReadRounds.Delay delay;
+    private final FairBudget ownTurns;
+    private final FairBudget clusterTurns;
+    private final long commandBytesMax;
+    private final AtomicLong numbers;
+    private final Supplier<Memory> memory;
+    private final Map<String, Visit> visits = new ConcurrentHashMap<>();
+
+    /** See {@link WriteSequencer#reserveLarge}. */
+    @FunctionalInterface
+    public interface Memory {
+        Runnable reserve(long bytes, Runnable reserved);
+    }
+
+    /** @param firstNumber must differ between the starts of a node */
+    public ForwardingTurns(
+            Peers peers, ReadRounds.Delay delay, Supplier<Memory> memory, long heapBytes, long firstNumber) {
+        this.peers = peers;
+        this.delay = delay;
+        this.memory = memory;
+        this.ownTurns = new FairBudget(heapBytes / HEAP_DIVISOR, 0);
+        this.clusterTurns = new FairBudget(heapBytes / HEAP_DIVISOR, 0);
+        this.commandBytesMax = heapBytes / 4;
+        this.numbers = new AtomicLong(firstNumber);
+    }
+
+    /** The turn of one command of this node. It must be ended, also if it has not begun. */
+    final class Turn {
+        private final String name = peers.node() + "/" + numbers.incrementAndGet();
+        private final String leader;
+        final Deadline deadline;
+
+        Turn(String leader, long timeoutMillis) {
+            this.leader = leader;
+            this.deadline = peers.in(timeoutMillis);
+        }
+
+        /** The result completes on a worker. It fails with {@code UNSUPPORTED_VERSION} if the leader has no turns. */
+        CompletableFuture<Empty> begin(long bytes, boolean ofCluster) {
+            long marginMillis = Math.min(MARGIN_MILLIS, deadline.leftMillis() / 2);
+            return peers.start(
+                    Tenant.SYSTEM,
+                    () -> peers.call(
+                            leader, 0, CALL, new Request(name, bytes, ofCluster), deadline.minus(marginMillis)));
+        }
+
+        void end() {
+            var _ = peers.send(leader, 0, CALL, new Request(name, 0, false), null, peers.in(TURN_MILLIS));
+        }
+    }
+
+    /**
+     * Submits a large command in a turn of the whole cluster. Shards work without the root, so the command goes ahead
+     * if the root's leader is lost or too old.
+     *
+     * @param submit receives the callback for the command
+     */
+    public void inClusterTurn(
+            String rootLeader,
+            long bytes,
+            long deadlineNanos,
+            Consumer<Outcome> callback,
+            Consumer<Consumer<Outcome>> submit) {
+        Turn turn = new Turn(rootLeader, peers.at(deadlineNanos).leftMillis());
+        Consumer<Outcome> ending = outcome -> {
+            turn.end();
+            callback.accept(outcome);
+        };
+        var _ = turn.begin(bytes, true).whenComplete((_, failure) -> {
+            if (failure == null || turn.deadline.leftMillis() > 2 * MARGIN_MILLIS) {
+                submit.accept(ending);
+            } else {
+                ending.accept(new Outcome.Failed(new StoreException(
+                        StoreException.Kind.OVERLOADED,
+                        "the write has waited for other large writes until its deadline; nothing was written")));
+            }
+        });
+    }
+
+    /** Answers {@link #CALL}. */
+    public CompletableFuture<Empty> asked(Request request) {
+        if (request.bytes == 0) {
+            end(request.name);
+            return CompletableFuture.completedFuture(Empty.EMPTY);
+        } else if (!request.ofCluster && request.bytes > commandBytesMax) {
+            throw new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the write has " + request.bytes + " bytes, but its leader takes at most " + commandBytesMax
+                            + "; nothing was written. Start all nodes with the same --memory");
+        }
+        Visit visit = new Visit(request, memory.get());
+        visits.put(request.name, visit);
+        visit.await();
+        return visit.begun;
+    }
+
+    /** Called when a large command of a node is decoded. Its run reserves its own memory. */
+    void arrived(String node) {
+        visits.values().stream()
+                .filter(visit -> !visit.request.ofCluster && visit.request.name.startsWith(node + "/"))
+                .filter(visit -> visit.begun.isDone() && !visit.decoded.isDone())
+                .findAny()
+                .ifPresent(visit -> visit.decoded.complete(Empty.EMPTY));
+    }
+
+    private void end(String name) {
+        Visit visit = visits.remove(name);
+        if (visit != null) {
+            visit.begun.completeExceptionally(new StoreException(StoreException.Kind.OVERLOADED, "the wait has ended"));
+            visit.decoded.complete(Empty.EMPTY);
+            visit.ended.complete(Empty.EMPTY);
+        }
+    }
+
+    /** The turn of another node. It waits for earlier turns, and then for the large writes of this node. */
+    private final class Visit {
+        private final Request request;
+        private final Memory ofWrites;
+        private final CompletableFuture<Empty> begun = new CompletableFuture<>();
+        private final CompletableFuture<Empty> decoded = new CompletableFuture<>();
+        private final CompletableFuture<Empty> ended = new CompletableFuture<>();
+
+        Visit(Request request, Memory ofWrites) {
+            this.request = request;
+            this.ofWrites = ofWrites;
+        }
+
+        void await() {
+            FairBudget budget = request.ofCluster ? clusterTurns : ownTurns;
+            long bytes = Math.min(request.bytes, budget.capacity());
+            FairBudget.Waiter waiter =
+                    budget.await(Tenant.SYSTEM, bytes, request.ofCluster ? this::begin : this::awaitMemory);
+            var _ = ended.thenRun(() -> {
+                if (!budget.cancel(waiter)) {
+                    budget.release(Tenant.SYSTEM, bytes);
+                }
+            });
+        }
+
+        private void awaitMemory() {
+            var _ = decoded.thenRun(ofWrites.reserve(DECODING_COPIES * request.bytes, () -> delay.run(this::begin, 0)));
+        }
+
+        private void begin() {
+            begun.complete(Empty.EMPTY);
+            delay.run(() -> end(request.name), TURN_MILLIS);
+        }
+    }
+}

@@ -1,0 +1,60 @@
+package dev.varve.replication.group;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.varve.replication.rpc.Calls;
+import dev.varve.replication.transport.Peers;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+
+class ForwardingTurnsTest {
+
+    @Test
+    void aTurnPassesOnWhenItEndsOrItsNodeFallsSilent() throws IOException {
+        try (Peers nodes = new Peers()) {
+            List<Runnable> timers = new ArrayList<>();
+            List<Runnable> reserved = new ArrayList<>();
+            ForwardingTurns.Memory memory = (_, granted) -> {
+                reserved.add(granted);
+                granted.run();
+                return () -> reserved.remove(granted);
+            };
+            ReadRounds.Delay delay = (task, millis) -> {
+                if (millis == 0) {
+                    task.run();
+                } else {
+                    timers.add(task);
+                }
+            };
+            ForwardingTurns turns = new ForwardingTurns(Calls.of(nodes.start("a")), delay, () -> memory, 1600, 0);
+            assertThat(ask(turns, "first", 200)).isCompleted();
+            CompletableFuture<?> leaving = ask(turns, "leaving", 200);
+            CompletableFuture<?> silent = ask(turns, "silent", 200);
+            CompletableFuture<?> last = ask(turns, "last", 200);
+
+            assertThat(ask(turns, "leaving", 0)).isCompleted();
+            assertThat(leaving).isCompletedExceptionally();
+            assertThat(silent).isNotDone();
+
+            assertThat(ask(turns, "first", 0)).isCompleted();
+            timers.getFirst().run(); // The timer of a turn that has ended frees nothing.
+            assertThat(silent).isCompleted();
+            assertThat(last).isNotDone();
+
+            timers.getLast().run();
+            assertThat(last).isCompleted();
+            assertThat(reserved).hasSize(1);
+            turns.arrived("b");
+            assertThat(reserved).isEmpty();
+            assertThatThrownBy(() -> ask(turns, "huge", 401).join()).hasMessageContaining("--memory");
+        }
+    }
+
+    private static CompletableFuture<?> ask(ForwardingTurns turns, String name, long bytes) {
+        return turns.asked(new ForwardingTurns.Request("b/" + name, bytes, false));
+    }
+}

@@ -1,0 +1,78 @@
+package dev.varve.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.commands.operations.ValueLimitRow;
+import dev.varve.server.resp.RedisSocket;
+import dev.varve.storage.StoreOptions;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Objects;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A single server whose limit for values exceeds that of its store, as by default. All sizes are scaled down. */
+class ValueLimitRowTest {
+
+    private static final int BATCH_BYTES = 512 << 10;
+    private static final String LARGEST = "v".repeat(3 * BATCH_BYTES);
+
+    @TempDir
+    private Path directory;
+
+    @Test
+    void onlyALargeValueRaisesTheLevelAndTheRowAndItOutlivesItsLimit() throws IOException {
+        try (VarveServer server = VarveServer.start(options().maxLevel(8).build());
+                RedisSocket redis = connect(server)) {
+            assertThat(redis.call("HSET", "h", "small", "v".repeat(BATCH_BYTES)))
+                    .isEqualTo(":1");
+            assertThat(redis.call("HSET", "h", "f", LARGEST)).contains("--max-value-bytes", "--max-level 8");
+            assertThat(redis.call("MSET", "s", LARGEST)).contains("--max-value-bytes", "--max-level 8");
+            assertThat(redis.call("HLEN", "h")).isEqualTo(":1");
+            assertThat(ValueLimitRow.read(server.store().state())).isZero();
+        }
+        try (VarveServer server = VarveServer.start(options().build());
+                RedisSocket redis = connect(server)) {
+            assertThat(redis.call("MSET", "s", LARGEST)).isEqualTo("+OK");
+            assertThat(redis.call("HSET", "h", "f", LARGEST)).isEqualTo(":1");
+            assertThat(redis.call("XADD", "x", "1-1", "f", LARGEST)).endsWith("1-1");
+            assertThat(redis.call("XGROUP", "CREATE", "x", "g", "0")).isEqualTo("+OK");
+            assertThat(redis.call("XREADGROUP", "GROUP", "g", "c", "STREAMS", "x", ">")
+                            .length())
+                    .isGreaterThan(LARGEST.length());
+            assertThat(redis.call("MSET", "s", LARGEST + "v")).contains("--max-value-bytes", "--memory");
+            assertThat(server.store().state().clusterLevel()).isEqualTo(ValueLimitRow.LEVEL);
+        }
+        try (VarveServer server =
+                        VarveServer.start(options().maxValueBytes(BATCH_BYTES).build());
+                RedisSocket redis = connect(server)) {
+            assertThat(ValueLimitRow.read(server.store().state())).isGreaterThanOrEqualTo(LARGEST.length());
+            assertThat(redis.call("HGET", "h", "f").endsWith(LARGEST)).isTrue();
+            assertThat(redis.call("GET", "s").endsWith(LARGEST)).isTrue();
+            assertThat(redis.call("HSET", "h", "g", LARGEST)).contains("--max-value-bytes");
+            assertThat(redis.call("DEL", "h", "s")).isEqualTo(":2");
+        }
+    }
+
+    @Test
+    void aLowerLimitForStringsAlsoBoundsThoseThatAreWrittenWhole() throws IOException {
+        try (VarveServer server = VarveServer.start(options().maxStringBytes(3).build());
+                RedisSocket redis = connect(server)) {
+            assertThat(redis.call("MSET", "s", "four")).contains("--max-string-bytes");
+            assertThat(redis.call("HSET", "h", "f", "four")).isEqualTo(":1");
+        }
+    }
+
+    private ServerOptions.Builder options() {
+        return ServerOptions.builder(directory)
+                .http("127.0.0.1", 0)
+                .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                .store(StoreOptions.defaults().withMaxValueBytes(BATCH_BYTES).withMaxBatchBytes(BATCH_BYTES))
+                .maxValueBytes(LARGEST.length())
+                .maxStringBytes(2 * LARGEST.length());
+    }
+
+    private static RedisSocket connect(VarveServer server) throws IOException {
+        return new RedisSocket(Objects.requireNonNull(server.respAddress()).getPort());
+    }
+}
