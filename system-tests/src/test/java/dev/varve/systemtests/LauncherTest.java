@@ -467,6 +467,7 @@ class LauncherTest {
                 .doesNotContain("-XX:TieredStopAtLevel=1");
         assertThat(launch(Map.of("VARVE_JAVA_OPTS", "-Xmx128m"), "restore"))
                 .containsSubsequence("-Xmx320m", "-Xmx128m");
+        assertThat(launch(Map.of(), "restore", "repository", "--into", "url")).contains("-Xmx768m");
     }
 
     /** The JVM passes over a cache that was made with another boot class path. */
