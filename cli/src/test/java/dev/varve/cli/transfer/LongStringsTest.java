@@ -9,6 +9,7 @@ import dev.varve.cli.ExitCode;
 import dev.varve.client.RangeQuery;
 import dev.varve.client.VarveClient;
 import dev.varve.redis.StringItem;
+import dev.varve.server.ServerOptions;
 import dev.varve.transfer.Meter;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.PartFile;
@@ -46,6 +47,12 @@ class LongStringsTest extends FollowFixture {
     /** The string begins and ends with zeros, and one word crosses the border of two parts. It has four parts. */
     private static final Map<Integer, String> WORDS =
             Map.of(2 * StringItem.BYTES - 3, "border", 40_000_000, "middle", LENGTH - 1, "\0");
+
+    /** The limit for values is the default of {@code --memory 512MiB}. */
+    @Override
+    ServerOptions.Builder options(String name) {
+        return super.options(name).maxValueBytes(24 << 20);
+    }
 
     @BeforeEach
     void keepJournalsHere() {
