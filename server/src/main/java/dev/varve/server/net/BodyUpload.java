@@ -8,6 +8,7 @@ import dev.varve.service.uploads.Upload;
 import dev.varve.service.uploads.UploadSizes;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,6 +26,8 @@ public final class BodyUpload implements Upload.Owner {
 
     /** Since when the body waits for the store; null while it waits for the client. */
     private @Nullable Long pausedNanos;
+
+    private long longestPauseNanos;
 
     /**
      * The key of an upload, and the terms of its request.
@@ -90,6 +93,11 @@ public final class BodyUpload implements Upload.Owner {
         return pausedNanos != null && now - pausedNanos > timeoutNanos;
     }
 
+    /** Returns the longest time for which the body has waited for a piece. */
+    public long longestPauseNanos() {
+        return longestPauseNanos;
+    }
+
     /** Gives the upload up. Its pieces keep the memory of the request until they have ended. */
     public void abandon() {
         intake.upload = null;
@@ -104,13 +112,22 @@ public final class BodyUpload implements Upload.Owner {
     }
 
     @Override
-    public void later(Runnable task) {
-        connection.later(task);
+    public void later(Runnable task, long millis) {
+        connection.later(
+                millis == 0
+                        ? task
+                        : () -> {
+                            var _ = connection
+                                    .channel()
+                                    .eventLoop()
+                                    .schedule(() -> connection.guard(task), millis, TimeUnit.MILLISECONDS);
+                        });
     }
 
     @Override
     public void pieceEnded() {
         if (pausedNanos != null) {
+            longestPauseNanos = Math.max(longestPauseNanos, connection.loop().now() - pausedNanos);
             intake.resumeBody(pausedNanos);
             pausedNanos = null;
         }

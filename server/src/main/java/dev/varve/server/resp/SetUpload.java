@@ -36,6 +36,9 @@ final class SetUpload {
     /** Null unless the command is refused. */
     private @Nullable RuntimeException failure;
 
+    /** Whether the store has kept the client waiting for longer than some clients wait. */
+    private boolean hasStalled;
+
     SetUpload(RespConnection connection, int length) {
         this.connection = connection;
         this.length = length;
@@ -124,6 +127,7 @@ final class SetUpload {
             body = null;
         } else if (body != null && receivedBytes == length && body.tryEnd()) {
             stored = body.upload();
+            hasStalled = body.longestPauseNanos() > connection.plans().writeNanos();
             body = null;
         }
         connection.advanced(connection.loop().now()); // The rest of the command has the full time.
@@ -136,6 +140,9 @@ final class SetUpload {
                 .plan(Task.Form.CALL);
         if (failure != null) {
             throw failure;
+        } else if (hasStalled && connection.clientLeft()) { // It may have written the key again since.
+            throw new CommandException(
+                    Errors.LOADING + "the client has left while its value waited for the store; nothing was written");
         }
         Upload upload = Objects.requireNonNull(stored);
         List<Operation> operations = List.of(set.operations().getFirst(), upload.finishAfterSet());

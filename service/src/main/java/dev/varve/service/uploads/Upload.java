@@ -33,14 +33,17 @@ public final class Upload {
     /** The memory that the owner must reserve. */
     public static final int MEMORY_BYTES = PIECES_MAX * UploadSizes.PIECE_BYTES;
 
-    /** The request that sends the string. */
+    /** The pause before a piece is sent again that the store had no room for. */
+    private static final long RETRY_MILLIS = 50;
+
+    /** The request that sends the string. It closes an upload of which no piece ends within its timeout. */
     public interface Owner {
 
         /** Returns the deadline of a write that is submitted now. */
         long deadlineNanos();
 
-        /** Runs a task later, on the owner's thread. Called on any thread. */
-        void later(Runnable task);
+        /** Runs a task after a pause, on the owner's thread. Called on any thread. */
+        void later(Runnable task, long millis);
 
         /** Called when a piece is stored or has failed, unless the upload is closed. */
         void pieceEnded();
@@ -146,7 +149,22 @@ public final class Upload {
         sentChunks += piece.size();
         piece = new ArrayList<>(pieceChunks);
         piecesInFlight++;
-        submit(step, refusal -> owner.later(() -> pieceEnded(refusal)));
+        send(step);
+    }
+
+    /** A moment of overload must not waste all earlier pieces, so it only delays this one. */
+    private void send(UploadStep step) {
+        submit(step, refusal -> {
+            boolean mayPass = refusal != null && refusal.kind() == ServiceException.Kind.OVERLOADED;
+            Runnable next = () -> {
+                if (mayPass && whenIdle == null) {
+                    send(step);
+                } else {
+                    pieceEnded(refusal);
+                }
+            };
+            owner.later(next, mayPass ? RETRY_MILLIS : 0);
+        });
     }
 
     private void pieceEnded(@Nullable ServiceException refusal) {
