@@ -4,10 +4,13 @@ import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.ValueLimits;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.function.IntBinaryOperator;
+import java.util.function.LongBinaryOperator;
 import java.util.function.ObjIntConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -33,6 +36,9 @@ enum BitOperation {
 
     /** The result is computed in parts of this size. */
     private static final int PART_BYTES = 128 << 10;
+
+    private static final byte[] ZEROS = new byte[PART_BYTES];
+    private static final VarHandle WORDS = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.nativeOrder());
 
     /** The sources together may have this many times the length of the longest string. That bounds the work. */
     private static final long LONGEST_SOURCES_MAX = 16;
@@ -111,13 +117,14 @@ enum BitOperation {
         } else {
             ChunkedString result = view.createChunked(target);
             compute(view, sources, length, (part, offset) -> result.write(offset, part));
+            result.extend(length);
         }
     }
 
-    /** Passes on each part of the result with its offset. */
+    /** Passes on the parts of the result with their offsets. It may leave out parts of zeros. */
     private void compute(KeyView view, List<StringValue> sources, int length, ObjIntConsumer<byte[]> result) {
         List<StringValue> others = new ArrayList<>(sources.subList(1, sources.size()));
-        for (int offset = 0; offset < length; offset += PART_BYTES) {
+        for (int offset = 0; offset < length; ) {
             int start = offset;
             others.removeIf(source -> source.length() <= start);
             byte[] part = new byte[Math.min(PART_BYTES, length - offset)];
@@ -126,7 +133,22 @@ enum BitOperation {
                 compute(view, sources.getFirst().part(offset, part.length), others, offset, part);
             }
             result.accept(part, offset);
+            offset += PART_BYTES;
+            if (this != NOT && offset < length && Arrays.equals(part, ZEROS)) { // Dense strings need no seeks.
+                offset = endOfGap(sources.getFirst(), others, offset, length) / PART_BYTES * PART_BYTES;
+            }
         }
+    }
+
+    /** Returns up to where all sources have only zeros, from an offset on. */
+    private static int endOfGap(StringValue first, List<StringValue> others, int from, int length) {
+        int end = length;
+        for (int i = 0; i <= others.size() && end > from; i++) {
+            StringValue source = i == 0 ? first : others.get(i - 1);
+            int next = source.chunks() == null ? from : source.chunks().nextStored(from);
+            end = next < source.length() ? Math.min(end, next) : end;
+        }
+        return end;
     }
 
     /** Computes one part into an array of zeros. All the other sources reach into the part. */
@@ -154,9 +176,13 @@ enum BitOperation {
         }
     }
 
-    private static void combine(byte[] result, byte[] source, IntBinaryOperator operator) {
-        for (int i = 0; i < source.length; i++) {
-            result[i] = (byte) operator.applyAsInt(result[i], source[i]);
+    private static void combine(byte[] result, byte[] source, LongBinaryOperator operator) {
+        int i = 0;
+        for (; i + Long.BYTES <= source.length; i += Long.BYTES) {
+            WORDS.set(result, i, operator.applyAsLong((long) WORDS.get(result, i), (long) WORDS.get(source, i)));
+        }
+        for (; i < source.length; i++) {
+            result[i] = (byte) operator.applyAsLong(result[i], source[i]);
         }
     }
 }

@@ -22,12 +22,8 @@ final class StringItemReader implements PartReader {
     @Override
     public List<List<byte[]>> next() {
         int length = string.length();
-        int[] firstByte = {Math.max(0, length - 1)};
-        string.scan(position, length, (at, _, _, _) -> {
-            firstByte[0] = at;
-            return false;
-        });
-        int offset = firstByte[0] - firstByte[0] % StringItem.BYTES;
+        int firstByte = Math.min(string.nextStored(position), Math.max(0, length - 1));
+        int offset = firstByte - firstByte % StringItem.BYTES;
         StringItem item = new StringItem(offset, string.read(offset, StringItem.sizeAt(offset, length)), length);
         position = (int) item.end();
         hasNext = !item.isLast();

@@ -137,6 +137,16 @@ public record ChunkedString(Rows rows) {
         }
     }
 
+    /** Returns the offset of the first stored byte from an offset on, or the length if only zeros follow. */
+    public int nextStored(int from) {
+        int[] found = {length()};
+        scan(from, length(), (at, _, _, _) -> {
+            found[0] = at;
+            return false;
+        });
+        return found[0];
+    }
+
     private boolean visit(int index, byte @Nullable [] chunk, int from, int to, Visitor visitor) {
         int start = index << shift();
         return chunk == null || Chunks.visit(chunk, start, Math.max(0, from - start), to - start, visitor);
