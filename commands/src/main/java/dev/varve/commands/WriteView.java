@@ -230,6 +230,7 @@ final class WriteView extends LimitedView {
                 ChunkedString string = new ChunkedString(rows);
                 ChunkedString.requireWithin(limits(), string.length());
                 prior.countRead(string.length() - assembledBytes);
+                prior.spend(0, assembledBytes); // Zeros take time too, though they have no rows.
                 assembledBytes = string.length();
                 assembled = string.read(0, string.length());
             }

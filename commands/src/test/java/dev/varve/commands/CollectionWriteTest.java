@@ -190,6 +190,21 @@ final class CollectionWriteTest {
     }
 
     @Test
+    void eachAssemblyOfASparseStringCountsAsWork() {
+        change(view -> view.createChunked(A).extend(200_000));
+
+        ask(view -> {
+            for (int i = 0; i < 3; i++) {
+                view.write(A, i, new byte[1]);
+                var _ = view.get(A);
+            }
+            return 0;
+        });
+
+        assertThat(pool.size()).isOne();
+    }
+
+    @Test
     void aConditionComparesTheZerosOfAChunkedStringToo() {
         byte[] value = new byte[30_000];
         value[10_000] = 1;
