@@ -367,7 +367,8 @@ final class WriteView extends LimitedView {
     private boolean needsChunks(byte[] key, int length) {
         return length > limits().valueBytesMax()
                 || (length > state.thresholds().plainBytesMax()
-                        && key.length <= RowKeys.KEY_BYTES_MAX
+                        && ChunkedString.allowsKey(key)
+                        && state.batchBytesMax() >= state.thresholds().plainBytesMax() // Chunks must fit.
                         && state.level() >= ClusterLevel.VERSION_0_5);
     }
 
@@ -486,7 +487,7 @@ final class WriteView extends LimitedView {
     @Override
     public void copyKey(byte[] from, byte[] to) {
         StoredValue source = Objects.requireNonNull(borrow(from), "the key does not exist");
-        if (source.isPlain()) {
+        if (source.isPlain() || (source.isString() && !ChunkedString.allowsKey(to))) {
             put(to, Objects.requireNonNull(get(from)).bytes(), source.deadlineMicros());
             return;
         }

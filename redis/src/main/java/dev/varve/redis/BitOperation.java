@@ -108,9 +108,10 @@ enum BitOperation {
         return sources;
     }
 
-    /** Sets the target, which is chunked if a source is. A source that the target replaces can still be read. */
+    /** Sets the target, in chunks if a source has some and the key allows it. A replaced source can still be read. */
     private void store(KeyView view, List<StringValue> sources, byte[] target, int length) {
-        if (sources.stream().allMatch(source -> source.chunks() == null)) {
+        if (!ChunkedString.allowsKey(target) || sources.stream().allMatch(source -> source.chunks() == null)) {
+            ChunkedString.requireWithin(view.limits(), length);
             byte[] result = view.copy(new byte[0], length);
             compute(view, sources, length, (part, offset) -> System.arraycopy(part, 0, result, offset, part.length));
             view.put(target, result, 0);

@@ -27,6 +27,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -76,6 +77,30 @@ class ChunkedCommandsTest {
                 ? new String(requireNonNull(done.results().getFirst().value()), ISO_8859_1).strip()
                 : outcome.join().toString();
     }
+
+    @ParameterizedTest
+    @CsvSource({"COPY a %s, :1", "RENAME a %s, +OK", "BITOP OR %s a, :100001"})
+    void aKeyThatIsTooLongForChunksGetsAPlainString(String command, String reply) {
+        open(StoreOptions.defaults().withMaxKeyBytes(5000));
+        String key = "k".repeat(4097);
+        call("SETRANGE a 100000 x");
+
+        assertThat(call(command.formatted(key))).isEqualTo(reply);
+        assertThat(store.get(bytes(key))).isEqualTo(bytes("\0".repeat(100_000) + "x"));
+
+        call("RENAME sparse a");
+        call("DEL " + key);
+        assertThat(call(command.formatted(key))).contains("--max-value-bytes");
+    }
+
+    @Test
+    void aStringStaysPlainIfABatchHasNoRoomForChunks() {
+        open(StoreOptions.defaults().withMaxBatchBytes(4096));
+
+        assertThat(call("APPEND a " + "x".repeat(100_000))).isEqualTo(":100000");
+        assertThat(store.get(bytes("a"))).hasSize(100_000);
+    }
+
     /** Adds up the steps that a call spends on computing. */
     private record Metered(RedisCall call, AtomicLong steps) implements Operation {
         @Override

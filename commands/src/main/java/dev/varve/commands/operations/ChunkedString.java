@@ -1,6 +1,7 @@
 package dev.varve.commands.operations;
 
 import dev.varve.storage.StoreException;
+import dev.varve.storage.format.RowKeys;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
@@ -57,6 +58,11 @@ public record ChunkedString(Rows rows) {
             throw new IllegalArgumentException("the length or the chunk size of the string is invalid");
         }
         return (int) length;
+    }
+
+    /** Returns whether a key is short enough to have chunks. */
+    public static boolean allowsKey(byte[] key) {
+        return key.length <= RowKeys.KEY_BYTES_MAX;
     }
 
     /** Returns the suffix of a chunk's row. */
