@@ -85,6 +85,13 @@ abstract class LimitedView implements KeyView {
     }
 
     @Override
+    public final void requireQuota(byte[] key, long bytes) {
+        if (prior.charge != null) {
+            prior.charge.requireRoom(key, bytes);
+        }
+    }
+
+    @Override
     public final void requireLevel(int level, String feature) {
         if (Math.max(state.level(), reachedLevel) < level) {
             prior.requireLevel(level, feature);

@@ -40,6 +40,14 @@ final class QuotaCharge {
         add(meter, meter == null ? 0 : -key.length - head.storedBytes());
     }
 
+    /** Refuses the write if the quota of a key has no room for further bytes. Charges nothing. */
+    void requireRoom(byte[] key, long bytes) {
+        QuotaMeter meter = quotas.of(key);
+        if (meter != null) {
+            meter.requireRoom(bytes + growth.getOrDefault(meter, 0L));
+        }
+    }
+
     /** Adds all changes of the write. Returns this object. */
     QuotaCharge plus(WriteBatch changes) {
         for (int i = 0; i < changes.mutations().size(); i++) {

@@ -117,6 +117,10 @@ enum BitOperation {
             view.put(target, result, 0);
         } else {
             ChunkedString result = view.createChunked(target);
+            ChunkedString first = sources.getFirst().chunks();
+            if (this == NOT && first != null && length > view.limits().writeBytesMax()) {
+                view.requireQuota(target, length - first.rows().sizeBytes()); // The gaps will fill many pieces.
+            }
             compute(view, sources, length, (part, offset) -> result.write(offset, part));
             result.extend(length);
         }

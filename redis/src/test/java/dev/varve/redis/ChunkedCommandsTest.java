@@ -14,6 +14,10 @@ import dev.varve.commands.operations.NodeLimits;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.ValueLimits;
+import dev.varve.commands.quotas.NodeQuotas;
+import dev.varve.commands.quotas.Quota;
+import dev.varve.commands.quotas.Quotas;
+import dev.varve.commands.quotas.WhenFull;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
@@ -141,5 +145,20 @@ class ChunkedCommandsTest {
         assertThat(call("BITCOUNT sparse"))
                 .isEqualTo(":" + bits.replace("0", "").length());
         assertThat(bitop.steps).hasValueLessThan(50_000);
+    }
+
+    @Test
+    void aQuotaRefusesTheInverseOfASparseStringBeforeItsPieces() {
+        open(StoreOptions.defaults());
+        call("SETRANGE a 20000000 x");
+        NodeQuotas.of(store.state())
+                .define(new Quotas(List.of(new Quota(1, bytes("q"), 1 << 20, WhenFull.EVICT)), null));
+        NodeQuotas.of(store.state()).enforce(() -> {});
+        long revision = store.revision();
+
+        assertThat(call("BITOP NOT q a")).contains("quota");
+
+        assertThat(store.revision() - revision).isLessThan(5); // The store may log its time.
+        assertThat(call("BITOP OR q a")).isEqualTo(":20000001");
     }
 }

@@ -148,6 +148,9 @@ public interface KeyView {
     /** Tells that the operation {@linkplain Operation#takes takes items}, if only its run shows that. Call it once. */
     default void noteTaker() {}
 
+    /** Refuses the command early if a key's quota cannot take so many bytes, less those that the command has freed. */
+    default void requireQuota(byte[] key, long bytes) {}
+
     /**
      * Lets the cluster reach a level before the operation writes what older nodes would misread. Refuses the whole
      * command if that is not possible.

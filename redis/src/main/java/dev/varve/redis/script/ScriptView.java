@@ -157,6 +157,11 @@ final class ScriptView implements KeyView, AutoCloseable {
     }
 
     @Override
+    public void requireQuota(byte[] key, long bytes) {
+        view.requireQuota(key, bytes);
+    }
+
+    @Override
     public void requireLevel(int level, String feature) {
         view.requireLevel(level, feature);
     }
