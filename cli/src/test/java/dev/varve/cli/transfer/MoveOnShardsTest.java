@@ -187,6 +187,19 @@ class MoveOnShardsTest extends FollowFixture {
     }
 
     @Test
+    void theCheckNamesTheLimitOfASortAcrossShards() throws Exception {
+        enableShards();
+        RedisAddress redis = startRedis(NO_DELAY);
+        fill(redis);
+        Import moving = new Import(as("", redis), "--all-databases").following();
+        send(redis, "SORT big ALPHA STORE sorted");
+        moving.stop();
+        assertThat(moving.ends(ExitCode.FAILED)).contains("cannot apply SORT", "twice --max-batch-bytes");
+        succeed("import " + as("", redis) + " --all-databases --check");
+        assertThat(shell.out()).containsIgnoringWhitespaces("A sort across shards may take 16 MiB");
+    }
+
+    @Test
     void largeCollectionsCrossShardsAtLevel9() throws Exception {
         stopNodes();
         server = startNodes(ClusterLevel.VERSION_0_5);
