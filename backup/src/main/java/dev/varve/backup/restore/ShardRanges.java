@@ -165,6 +165,7 @@ final class ShardRanges {
 
     private static BackupException inconsistent(String why) {
         return new BackupException("The repository cannot restore this moment: " + why
-                + ". Copy the whole repository, or give an earlier moment with --to.");
+                + ". Copy the whole repository, or give an earlier moment with --to. If the record of a split or merge is"
+                + " lost, 'varve backup verify' recreates it.");
     }
 }

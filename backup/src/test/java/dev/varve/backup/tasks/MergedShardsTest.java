@@ -429,7 +429,7 @@ class MergedShardsTest {
                 .containsExactly(end);
         assertThat(notes).anyMatch(note -> note.startsWith("Cannot recreate " + end));
         assertThatThrownBy(() -> ShardedSimulation.restored(open(), atMerge))
-                .hasMessageContaining("cannot restore this moment");
+                .hasMessageContainingAll("cannot restore this moment", "varve backup verify");
         repository.delete(link);
         assertThat(catalog().periods().getLast().lastRevision()).isEqualTo(merge - 1);
 

@@ -172,7 +172,8 @@ public final class Promotions {
         String remedy = " If programs use it, repeat the command with its address.";
         boolean hasIdOfSource = info != null && history(info).equals(history(master));
         if (info == null) {
-            loss.accept(name + " has left, and does not answer this user. If it was promoted, Varve lacks its writes.");
+            loss.accept(name + " has left, and does not answer or refuses this user. If it was promoted, Varve lacks"
+                    + " its writes.");
         } else if (info.isReplica() || (hasIdOfSource && (master.isReplica() || info.continues(replica.history)))) {
             // It is still a replica, or its promotion has made it the source or the master of the source.
         } else if (hasIdOfSource) {
