@@ -95,10 +95,7 @@ final class KeyRowsModelTest {
                 assertThat(System.nanoTime() - begin)
                         .as("the wait for the sweeper")
                         .isLessThan(TimeUnit.MINUTES.toNanos(1));
-                boolean more = true;
-                while (more) {
-                    more = commit(store) || report();
-                }
+                settle(store); // The lookup of a lease may need the disk.
             }
         }
         assertThat(sequencer.stats().sweptCollections()).isPositive();
