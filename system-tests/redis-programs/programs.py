@@ -39,10 +39,10 @@ class Program:
         self.lock_seconds, self.command, self.environment = lock_seconds, None, {}
         self.keys, self.boundaries, self.spans = re.compile(keys), boundaries, spans
 
-    def install(self, directory):
+    def install(self, directory, python="/usr/bin/python3"):
         match self.file.suffix:
             case ".py":
-                self.command, self.environment = ["/usr/bin/python3", self.file], {"PYTHONDONTWRITEBYTECODE": "1"}
+                self.command, self.environment = [python, self.file], {"PYTHONDONTWRITEBYTECODE": "1"}
             case ".rb":
                 self.command = ["/usr/bin/ruby", self.file]
             case ".php":
