@@ -182,6 +182,7 @@ public final class ShardRouter {
             host.turns()
                     .inClusterTurn(
                             rootLeader,
+                            command.sender().tenant(),
                             bytes,
                             deadlineNanos,
                             callback,

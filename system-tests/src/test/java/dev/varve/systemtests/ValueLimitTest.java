@@ -11,6 +11,7 @@ import dev.varve.client.VarveClient;
 import dev.varve.client.Watch;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.testkit.network.FreePort;
+import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
@@ -148,10 +149,15 @@ class ValueLimitTest {
                 repository.toString(),
                 "--interval=1s",
                 "--work-dir=" + directory,
-                "--url=" + cluster.node("n1").url());
+                "--url="
+                        + String.join(
+                                ",", servers.stream().map(ServerProcess::url).toList()));
         cluster.node("n1").await("the first backup", () -> toolsLog().contains("Made the backup"));
         writeAtOnce(WRITERS);
         cluster.awaitCaughtUp();
+        // The archiver may be behind, and has little time for the rest when it is stopped.
+        cluster.node("n1")
+                .await("the archive has all fields", () -> sizeOf(repository.toFile()) > (long) WRITERS * LIMIT);
         archiver.destroy();
         assertThat(Program.exitCode(archiver)).as(this::toolsLog).isZero();
         cluster.close();
@@ -296,6 +302,13 @@ class ValueLimitTest {
         try (RedisConnection redis = new RedisConnection(ports.get(node))) {
             return redis.call(command);
         }
+    }
+
+    private static long sizeOf(File file) {
+        File[] children = file.listFiles();
+        return children == null
+                ? file.length()
+                : Stream.of(children).mapToLong(ValueLimitTest::sizeOf).sum();
     }
 
     private static String shown(String reply) {

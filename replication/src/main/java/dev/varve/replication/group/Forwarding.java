@@ -58,7 +58,7 @@ public abstract class Forwarding implements CommandRouter.Ways {
             return;
         }
         ForwardingTurns.Turn turn = turns.new Turn(to, timeoutMillis);
-        var _ = turn.begin(bytes, false).whenComplete((_, thrown) -> {
+        var _ = turn.begin(command.sender().tenant(), bytes, false).whenComplete((_, thrown) -> {
             StoreException refusal = thrown == null ? null : Tasks.reason(thrown);
             if (refusal == null || refusal.kind() == StoreException.Kind.UNSUPPORTED_VERSION) {
                 try {

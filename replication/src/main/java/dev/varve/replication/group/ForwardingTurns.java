@@ -36,15 +36,20 @@ public final class ForwardingTurns {
      * @param name unique in the cluster
      * @param bytes the size of the command; 0 ends the turn, or the wait for it
      * @param ofCluster true for a turn of the whole cluster, false for one of the callee
+     * @param tenant the sender of the command. Tenants get the turns in rotation
      */
-    public record Request(String name, long bytes, boolean ofCluster) {}
+    public record Request(String name, long bytes, boolean ofCluster, Tenant tenant) {}
 
     /** The answer comes when the turn begins. */
     public static final Rpc<Request, Empty> CALL = Rpc.of(
             MessageIds.FORWARD_TURN,
             Codec.ofFields(
-                    (out, it) -> out.text(it.name).i64(it.bytes).flag(it.ofCluster),
-                    in -> new Request(in.text(), in.i64(), in.u8() != 0)),
+                    (out, it) -> out.text(it.name)
+                            .i64(it.bytes)
+                            .flag(it.ofCluster)
+                            .text(it.tenant.user())
+                            .i64(it.tenant.connection()),
+                    in -> new Request(in.text(), in.i64(), in.u8() != 0, new Tenant(in.text(), in.i64()))),
             Codec.EMPTY.orFailure());
 
     /** A turn ends after this time, since its node may have died. */
@@ -97,16 +102,34 @@ public final class ForwardingTurns {
         }
 
         /** The result completes on a worker. It fails with {@code UNSUPPORTED_VERSION} if the leader has no turns. */
-        CompletableFuture<Empty> begin(long bytes, boolean ofCluster) {
+        CompletableFuture<Empty> begin(Tenant tenant, long bytes, boolean ofCluster) {
             long marginMillis = Math.min(MARGIN_MILLIS, deadline.leftMillis() / 2);
-            return peers.start(
-                    Tenant.SYSTEM,
-                    () -> peers.call(
-                            leader, 0, CALL, new Request(name, bytes, ofCluster), deadline.minus(marginMillis)));
+            return peers.start(Tenant.SYSTEM, () -> {
+                if (!ofCluster) {
+                    awaitOwnWrites(bytes);
+                }
+                return peers.call(
+                        leader, 0, CALL, new Request(name, bytes, ofCluster, tenant), deadline.minus(marginMillis));
+            });
+        }
+
+        /**
+         * A node that has just stopped leading still holds copies, and encoding adds more. The memory is not kept,
+         * since two nodes could then wait for each other.
+         */
+        private void awaitOwnWrites(long bytes) {
+            CompletableFuture<Empty> free = new CompletableFuture<>();
+            Runnable release = memory.get().reserve(DECODING_COPIES * bytes, () -> free.complete(Empty.EMPTY));
+            try {
+                var _ = deadline.atMost(deadline.leftMillis() / 2).await(free);
+            } finally {
+                delay.run(release, 0);
+            }
         }
 
         void end() {
-            var _ = peers.send(leader, 0, CALL, new Request(name, 0, false), null, peers.in(TURN_MILLIS));
+            var _ = peers.send(
+                    leader, 0, CALL, new Request(name, 0, false, Tenant.SYSTEM), null, peers.in(TURN_MILLIS));
         }
     }
 
@@ -118,6 +141,7 @@ public final class ForwardingTurns {
      */
     public void inClusterTurn(
             String rootLeader,
+            Tenant tenant,
             long bytes,
             long deadlineNanos,
             Consumer<Outcome> callback,
@@ -127,7 +151,7 @@ public final class ForwardingTurns {
             turn.end();
             callback.accept(outcome);
         };
-        var _ = turn.begin(bytes, true).whenComplete((_, failure) -> {
+        var _ = turn.begin(tenant, bytes, true).whenComplete((_, failure) -> {
             if (failure == null || turn.deadline.leftMillis() > 2 * MARGIN_MILLIS) {
                 submit.accept(ending);
             } else {
@@ -190,10 +214,10 @@ public final class ForwardingTurns {
             FairBudget budget = request.ofCluster ? clusterTurns : ownTurns;
             long bytes = Math.min(request.bytes, budget.capacity());
             FairBudget.Waiter waiter =
-                    budget.await(Tenant.SYSTEM, bytes, request.ofCluster ? this::begin : this::awaitMemory);
+                    budget.await(request.tenant, bytes, request.ofCluster ? this::begin : this::awaitMemory);
             var _ = ended.thenRun(() -> {
                 if (!budget.cancel(waiter)) {
-                    budget.release(Tenant.SYSTEM, bytes);
+                    budget.release(request.tenant, bytes);
                 }
             });
         }

@@ -30,7 +30,7 @@ final class LargeEntries {
     static final int HEAP_DIVISOR = 32;
 
     /** The heap is sized for many entries of a default batch. */
-    private static final int ORDINARY_BYTES_MAX = 9 << 20;
+    static final int ORDINARY_BYTES_MAX = 9 << 20;
 
     /** An entry that was handed out is expected as a message for this long. JRaft may drop it instead. */
     private static final long COPY_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -82,7 +82,7 @@ final class LargeEntries {
     LogEntry admit(@Nullable LogEntry entry) {
         if (entry instanceof LazyEntry) {
             synchronized (reading) {
-                return (hasRoom() && passes(entry)) ? entry : null;
+                return (isIdle() && passes(entry)) ? entry : null;
             }
         }
         return (entry != null && passes(entry)) ? entry : null;
@@ -100,6 +100,16 @@ final class LargeEntries {
         return begins;
     }
 
+    /** Returns whether the node must refuse an entry for now. A former leader may still be sending its own. */
+    boolean refuses(int entryBytes) {
+        return entryBytes > largeBytes && !hasRoom();
+    }
+
+    /** A read from the disk makes two more copies, so it waits for all large messages. */
+    private synchronized boolean isIdle() {
+        return sentBytes == 0 && hasRoom();
+    }
+
     private synchronized boolean hasRoom() {
         return sentBytes <= bytesMax && nanos.getAsLong() - copyingUntilNanos >= 0;
     }
@@ -113,7 +123,7 @@ final class LargeEntries {
         InvocationHandler view = (_, method, arguments) -> {
             if (method.getName().equals("getEntry")) {
                 return admit(log.getEntry((long) arguments[0]));
-            } else if (method.getName().equals("wait") && !hasRoom() && (long) arguments[0] < log.getLastLogIndex()) {
+            } else if (method.getName().equals("wait") && !isIdle() && (long) arguments[0] < log.getLastLogIndex()) {
                 // The log has further entries, so it would call back at once, again and again.
                 LogManager.NewLogCallback callback = (LogManager.NewLogCallback) arguments[1];
                 arguments[1] = (LogManager.NewLogCallback) (argument, error) -> {

@@ -34,6 +34,7 @@ import org.jspecify.annotations.Nullable;
 final class RaftNode extends VotingNode {
 
     private final EntryMemory.Part memory;
+    private final LargeEntries largeEntries;
     private final ReadLease lease;
 
     /** An older leader would answer a follower's request for a lease by JRaft's own lease, which is too long. */
@@ -46,12 +47,14 @@ final class RaftNode extends VotingNode {
             VoteFile vote,
             Ticker ticker,
             EntryMemory.Part memory,
+            LargeEntries largeEntries,
             ReadLease lease,
             BooleanSupplier leadersKnowLeases,
             ElectionHaste haste,
             ReplicaOptions usual) {
         super(group, self, log, vote, ticker, haste, usual);
         this.memory = memory;
+        this.largeEntries = largeEntries;
         this.lease = lease;
         this.leadersKnowLeases = leadersKnowLeases;
     }
@@ -209,7 +212,9 @@ final class RaftNode extends VotingNode {
     @Override
     public @Nullable Message handleAppendEntriesRequest(AppendEntriesRequest request, RpcRequestClosure done) {
         heardLeader(request.getTerm());
-        if (request.getEntriesCount() > 0 && memory.exceeds(getRaftOptions().getMaxLogsInMemoryBytes()) && drains()) {
+        if (request.getEntriesCount() > 0
+                && ((lacksMemoryFor(request) && drains())
+                        || largeEntries.refuses(request.getData().size()))) {
             // JRaft answers the same at its own limit. The leader sends the entries again.
             return RpcFactoryHelper.responseFactory()
                     .newResponse(
@@ -219,6 +224,15 @@ final class RaftNode extends VotingNode {
         }
         enterDurably(request.getTerm());
         return super.handleAppendEntriesRequest(request, done);
+    }
+
+    /** A large entry is held twice, and comes again after each lost connection. So these get a third of the limit. */
+    private boolean lacksMemoryFor(AppendEntriesRequest request) {
+        long bytesMax = getRaftOptions().getMaxLogsInMemoryBytes();
+        int bytes = request.getData().size();
+        return memory.exceeds(bytesMax)
+                || (bytes > LargeEntries.ORDINARY_BYTES_MAX
+                        && unappliedBytes() > Math.max(LargeEntries.ORDINARY_BYTES_MAX, bytesMax / 3 - bytes));
     }
 
     /**

@@ -246,6 +246,7 @@ public final class ReplicaNode implements AutoCloseable {
                 vote,
                 environment.ticker(),
                 memory,
+                largeEntries,
                 lease,
                 () -> Math.max(state.clusterLevel(), rootLevel.getAsInt()) >= ClusterLevel.VERSION_0_5,
                 haste,

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.UserChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.replication.levels.LevelRaising;
@@ -62,7 +63,7 @@ class CallBytesTest {
         answer("capacity for values", ValueLimitRaising.CAPACITY, 24 << 20);
         request("limit for values", ValueLimitRaising.RAISE, 9 << 20);
         answer("limit for values raised", ValueLimitRaising.RAISE, 24 << 20);
-        request("turn", ForwardingTurns.CALL, new ForwardingTurns.Request("a/1", 10 << 20, true));
+        request("turn", ForwardingTurns.CALL, new ForwardingTurns.Request("a/1", 10 << 20, true, Tenant.user("u")));
         answer("turn begun", ForwardingTurns.CALL, Empty.EMPTY);
         request("users of a shard", ShardUsers.WRITE, new ShardUsers.Request(5, 0));
         request("users of a child", ShardUsers.WRITE_FOR_CHILD, new ShardUsers.Request(5, 8));

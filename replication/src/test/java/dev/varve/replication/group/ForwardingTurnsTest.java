@@ -3,6 +3,7 @@ package dev.varve.replication.group;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.rpc.Calls;
 import dev.varve.replication.transport.Peers;
 import java.io.IOException;
@@ -51,10 +52,24 @@ class ForwardingTurnsTest {
             turns.arrived("b");
             assertThat(reserved).isEmpty();
             assertThatThrownBy(() -> ask(turns, "huge", 401).join()).hasMessageContaining("--memory");
+
+            CompletableFuture<?> queued = last;
+            for (int i = 0; i < 5; i++) {
+                queued = ask(turns, "more" + i, 200);
+            }
+            CompletableFuture<?> modest = ask(turns, "modest", "one", 200);
+            assertThat(ask(turns, "last", 0)).isCompleted();
+            assertThat(ask(turns, "more0", 0)).isCompleted();
+            assertThat(modest).as("another user passes the queue").isCompleted();
+            assertThat(queued).isNotDone();
         }
     }
 
     private static CompletableFuture<?> ask(ForwardingTurns turns, String name, long bytes) {
-        return turns.asked(new ForwardingTurns.Request("b/" + name, bytes, false));
+        return ask(turns, "greedy", name, bytes);
+    }
+
+    private static CompletableFuture<?> ask(ForwardingTurns turns, String user, String name, long bytes) {
+        return turns.asked(new ForwardingTurns.Request("b/" + name, bytes, false, Tenant.user(user)));
     }
 }

@@ -28,8 +28,12 @@ class LargeEntriesTest {
         assertThat(entries.admit(new LazyEntry(1, 1, () -> fail("read without room"))))
                 .isNull();
         assertThat(entries.admit(new LogEntry())).isNotNull();
+        assertThat(entries.refuses(BYTES)).isTrue();
+        assertThat(entries.refuses(1)).isFalse();
 
         entries.count(this, -BYTES);
+        assertThat(entries.admit(new LazyEntry(1, 1, () -> fail("read beside a message"))))
+                .isNull();
         assertThat(entries.admit(large)).isNotNull();
         nanos.addAndGet(1_000_000_000);
         assertThat(entries.admit(large)).as("after JRaft has dropped the last").isNotNull();
