@@ -22,6 +22,7 @@ class CommandDecoderTest {
         List<String> commands = new ArrayList<>();
         while (true) {
             switch (decoder.decode(in, false)) {
+                case LONG_VALUE -> throw new AssertionError("this decoder takes no uploads");
                 case INPUT -> {
                     return commands;
                 }

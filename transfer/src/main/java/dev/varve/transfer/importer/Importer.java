@@ -236,7 +236,7 @@ public final class Importer {
         byte[] key = item.key();
         while (true) {
             try {
-                boolean exists = item.part() == null && !item.isLong() ? client.get(key) != null : isListed(key);
+                boolean exists = (item.part() == null && !item.isLong()) ? client.get(key) != null : isListed(key);
                 outage.answered();
                 if (exists) {
                     return;
