@@ -167,7 +167,11 @@ class PatienceTest {
     /** Opens a connection for each row, which has sent its request and read the answer. */
     private List<Client> clients() throws IOException {
         List<Client> clients = new ArrayList<>();
-        for (Row row : Requests.part(encrypted ? 1 : 0)) {
+        for (Row listed : Requests.part(encrypted ? 1 : 0)) {
+            // Later rows edit a chunked string, which would end a watch that wants its values.
+            Row row = listed.isFor("GET /v1/watch")
+                    ? new Row(listed.need(), listed.line() + "&large=size", listed.body())
+                    : listed;
             Wire wire = connect(row.isRedis());
             clients.add(new Client(row, wire, wire.call(row, INPUT, null)));
             if (row.isFor("monitor")) { // It would get the commands of all later clients.
