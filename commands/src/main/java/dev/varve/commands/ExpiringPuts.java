@@ -42,7 +42,7 @@ final class ExpiringPuts {
         if (!areAllOf(command) || state.level() < ClusterLevel.MORE_REDIS) {
             return null;
         }
-        Times times = new Times(state.clusterMicros(), state.wallMicros());
+        Times times = state.times();
         QuotaMeters quotas = state.quotas();
         WriteBatch changes = new WriteBatch();
         command.changes().mutations().forEach(changes::add);

@@ -220,7 +220,7 @@ final class PendingCommand implements WriteCallback {
         this.usersRevision = command.sender().usersRevision();
         this.quotas = state.quotas();
         this.submittedNanos = quotas.isEmpty() ? 0 : state.nanos();
-        this.times = hasOperations() ? new Times(state.clusterMicros(), state.wallMicros()) : null;
+        this.times = hasOperations() ? state.times() : null;
         this.huge = sizeBytes >= (crowded ? LARGE_BYTES : HUGE_BYTES);
         this.valueShare = hasOperations() || huge ? new ValueMemory.Share(tenant()) : null;
         if (takesRoom() && command.increments() > REMEMBERED_COUNTERS_MAX) {

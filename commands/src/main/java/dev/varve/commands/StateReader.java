@@ -3,6 +3,7 @@ package dev.varve.commands;
 import dev.varve.commands.collections.StoredCounts;
 import dev.varve.commands.collections.Thresholds;
 import dev.varve.commands.events.EventSetting;
+import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.quotas.QuotaMeters;
 import dev.varve.commands.sharing.HeapBudget;
@@ -84,6 +85,11 @@ public interface StateReader {
 
     /** Returns the wall clock in microseconds since 1970, to convert times that clients give. */
     long wallMicros();
+
+    /** Returns the time by both clocks. */
+    default Times times() {
+        return Times.read(this, StateReader::clusterMicros, StateReader::wallMicros);
+    }
 
     /**
      * Returns the leader's time in microseconds, less all jumps of cluster time. It never goes back while the node

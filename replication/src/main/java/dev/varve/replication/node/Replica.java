@@ -101,7 +101,10 @@ public interface Replica {
 
     /** Returns the time of this node by both of its clocks. */
     default Times times() {
-        return new Times(timeMicros(), store().state().environment().wallMicros());
+        return Times.read(
+                this,
+                Replica::timeMicros,
+                replica -> replica.store().state().environment().wallMicros());
     }
 
     /** Returns the cluster time of the last write in the last checkpoint, in microseconds since 1970. */

@@ -159,8 +159,11 @@ final class RespServer extends PortContext {
 
     /** The time on this node, by both clocks. */
     Times now() {
-        long wallMicros = wallMicros();
-        return new Times(awaited() != null ? wallMicros : keys().clusterMicros(), wallMicros);
+        return Times.read(this, RespServer::clusterMicros, RespServer::wallMicros);
+    }
+
+    private long clusterMicros() {
+        return awaited() != null ? wallMicros() : keys().clusterMicros();
     }
 
     long wallMicros() {
