@@ -162,7 +162,7 @@ public final class ImportCommand implements Callable<Integer> {
             } else if (context != null) {
                 requireNoMove(context);
             }
-            try (ImportEnd end = context == null ? null : new ImportEnd(context, items);
+            try (ImportEnd end = context == null ? null : new ImportEnd(context, items, leaveOut.allowed());
                     Journal journal = journal(source.fingerprint(items))) {
                 return run(items, journal, client, end);
             }
@@ -228,9 +228,6 @@ public final class ImportCommand implements Callable<Integer> {
         boolean isDone = end == null || end.finish(result, losses::add);
         isDone &= leaveOut.report(console, losses);
         if (!isDone || result.refused() > 0 || !items.isWhole()) {
-            if (end != null) {
-                end.warnOfRepetition();
-            }
             return ExitCode.FAILED;
         } else if (end != null) {
             end.recordSuccess();

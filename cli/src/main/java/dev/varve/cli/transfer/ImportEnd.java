@@ -23,6 +23,7 @@ import dev.varve.transfer.redis.RedisSource;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -40,20 +41,17 @@ final class ImportEnd implements AutoCloseable {
     /** Null for a file. */
     private final @Nullable StoredReplicas replicas;
 
-    /** True if the source has replicas, and the target has refused to store them. */
-    private boolean forgetsReplicas;
-
     private int libraries;
 
     /** The number of surplus keys; null if they were not counted. */
     private @Nullable Long found;
 
     /** Call it before the import. */
-    ImportEnd(MoveContext move, Source source) throws IOException {
+    ImportEnd(MoveContext move, Source source, Set<Loss.Kind> allowed) throws IOException {
         this.move = move;
         this.console = move.console();
         this.source = source;
-        this.replicas = source instanceof RedisSource redis ? rememberReplicas(move, redis) : null;
+        this.replicas = source instanceof RedisSource redis ? rememberReplicas(move, redis, allowed) : null;
         boolean hasKeys = move.varve().hasAny(move.scope().ranges(false));
         this.surplus = hasKeys || move.options().mirrors()
                 ? new Surplus(move.scope(), MoveContext.temporaryDirectory(), MoveContext.CLOCK)
@@ -63,18 +61,19 @@ final class ImportEnd implements AutoCloseable {
         }
     }
 
-    /** An import without {@code --follow} needs no right to the state of moves, so a refusal only warns. */
-    private StoredReplicas rememberReplicas(MoveContext move, RedisSource redis) {
+    /** A refusal stops the import before its first key. Its repetition could not notice a promotion otherwise. */
+    private static StoredReplicas rememberReplicas(MoveContext move, RedisSource redis, Set<Loss.Kind> allowed) {
         StoredReplicas replicas = new StoredReplicas(
                 move.client(), move.port(), move.outage(), move.scope().mapping(), redis.promotions());
         replicas.load();
         try {
             replicas.save();
         } catch (RefusedException e) {
-            forgetsReplicas = true;
-            move.console()
-                    .say(Printable.line("Varve cannot remember the replicas of Redis, so a repeated import would"
-                            + " not notice one that was promoted. " + ErrorMessage.of(e)));
+            Loss loss = replicas.forgotten(e);
+            if (!allowed.contains(loss.kind()) && !allowed.contains(Loss.Kind.WRITES)) {
+                throw new Failure(loss.refusal() + " Nothing was imported.", e);
+            }
+            move.console().say(Printable.line(loss.message()));
         }
         return replicas;
     }
@@ -177,14 +176,6 @@ final class ImportEnd implements AutoCloseable {
         }
         console.say("Deleted " + Wording.count(count, "key") + ".");
         return true;
-    }
-
-    /** Call it when the import has failed. Warns if the success of a repeated import would prove too little. */
-    void warnOfRepetition() {
-        if (forgetsReplicas) {
-            console.say("A repeated import cannot see a replica that has left, and may succeed without its writes."
-                    + " First make sure that no replica was promoted, or import from the promoted one.");
-        }
     }
 
     /** Updates what the target knows for later imports. This import has succeeded, so a failure only warns. */

@@ -89,6 +89,31 @@ class FollowAdviceTest extends AdviceFixture {
     }
 
     @Test
+    @Follows("needs a right to store the replicas of Redis: 'varve user grant NAME --write")
+    void anImportThatCouldForgetAReplicaNeedsTheRightOrTheOption() throws Exception {
+        RedisAddress master = startRedis(NO_DELAY);
+        send(master, "SET a 1");
+        startReplicaOf(master);
+        String admin = becomeUserOf("app:");
+        String line = "import " + as("", master) + " --prefix app:";
+
+        fails(line);
+        String grant = advised("'varve (user grant [^']*)'").replace("NAME", "app");
+        String option = advised("add (--leave-out replicas)");
+        run(ExitCode.NOT_FOUND, "get", "app:a");
+
+        works(line + " " + option);
+        assertThat(shell.err()).contains("would not notice");
+        works("get app:a");
+
+        String app = shell.environment.put("VARVE_SECRET", admin);
+        works(grant);
+        shell.environment.put("VARVE_SECRET", app);
+        works(line);
+        assertThat(shell.err()).doesNotContain("would not notice");
+    }
+
+    @Test
     @Follows({
         "its snapshot broke off. ... raise client-output-buffer-limit",
         "raise its repl-backlog-size and its client-output-buffer-limit for replicas.",

@@ -134,18 +134,6 @@ class MoveEndTest extends FollowFixture {
     }
 
     @Test
-    void aUserWhoMayNotStoreTheReplicasIsWarned() throws Exception {
-        RedisAddress master = startRedis(NO_DELAY);
-        startReplicaOf(master);
-        becomeUserOf("app:");
-        run(ExitCode.OK, "import", as("", master), "--prefix", "app:");
-        assertThat(shell.err()).contains("cannot remember the replicas").doesNotContain("First make sure");
-        send(master, "SELECT 3", "SET other 1");
-        run(ExitCode.FAILED, "import", as("", master), "--prefix", "app:");
-        assertThat(shell.err()).contains("First make sure that no replica was promoted");
-    }
-
-    @Test
     void aContinuedMoveFromAnOlderRedisDoubtsNoStreams() throws Exception {
         assumeFalse(hasInexactStreams(), "redis-server is 8.2 or later");
         RedisAddress redis = startRedis(NO_DELAY);

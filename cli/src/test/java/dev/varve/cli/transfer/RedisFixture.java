@@ -297,12 +297,12 @@ abstract class RedisFixture {
                 .isEqualTo(exitCode);
     }
 
-    /** Adds a user who may write one prefix, as whom the following commands run. */
-    void becomeUserOf(String prefix) {
+    /** Adds a user who may write one prefix, as whom the following commands run. Returns the admin's secret. */
+    String becomeUserOf(String prefix) {
         run(ExitCode.OK, "user", "add", "root", "--admin");
         shell.environment.put("VARVE_SECRET", shell.out().strip());
         run(ExitCode.OK, "user", "add", "app", "--write", prefix);
-        shell.environment.put("VARVE_SECRET", shell.out().strip());
+        return shell.environment.put("VARVE_SECRET", shell.out().strip());
     }
 
     /** Starts a Redis Cluster of two masters. The key {@code b} belongs to the first, and {@code a} to the second. */

@@ -46,7 +46,7 @@ public final class Move {
     /** Ends the key that stays after the last step. It tells later imports that programs may use the keys. */
     static final String FINISHED = "finished";
 
-    private static final int FORBIDDEN = 403;
+    static final int FORBIDDEN = 403;
 
     // In the last step, the offset of a position is one of these, or the fingerprint of the source.
     static final long NO_FINGERPRINT = 0;

@@ -10,6 +10,7 @@ import dev.varve.client.VarveClient;
 import dev.varve.client.WriteBatch;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.Wording;
+import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.redis.KeyMapping;
 import dev.varve.transfer.redis.Promotions;
 import dev.varve.transfer.redis.Promotions.Replica;
@@ -101,6 +102,16 @@ public final class StoredReplicas {
                 stored.put(key, replica);
             }
         }
+    }
+
+    /** Returns the loss if the target has refused to {@link #save}. */
+    public Loss forgotten(RefusedException refusal) {
+        String cause = refusal.status() == Move.FORBIDDEN
+                ? "The user needs a right to store the replicas of Redis: 'varve user grant NAME --write "
+                        + Move.STATE_PREFIX + Scope.identity(mapping) + "'."
+                : "Varve cannot store the replicas of Redis (" + refusal.getMessage() + ").";
+        return new Loss(
+                Loss.Kind.REPLICAS, cause + " Without them, a repeated import would not notice one that was promoted.");
     }
 
     /** Deletes the replicas of this source. Call it when the import has succeeded. */

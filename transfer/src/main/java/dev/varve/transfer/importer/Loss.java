@@ -29,6 +29,9 @@ public record Loss(Kind kind, String message) {
         LINKS,
         /** The writes that a followed Redis has lost in a restart, and that a new copy removes from the target. */
         LOST,
+
+        /** The writes of a replica that is promoted between two runs, if the target cannot remember the replicas. */
+        REPLICAS,
         /** The effects on streams that Redis does not replicate exactly, such as those of a trim with {@code ACKED}. */
         TRIMMED,
         /** The writes that Redis takes during an import, or at the end of a move. */
