@@ -5,9 +5,22 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.commands.operations.ValueLimitRow;
 import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.Ticker;
+import dev.varve.testkit.CallKind;
+import dev.varve.testkit.CrashMode;
+import dev.varve.testkit.Seeds;
+import dev.varve.testkit.SimulatedDisk;
+import dev.varve.testkit.SimulatedFileSystem;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
+import java.util.Random;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -61,6 +74,42 @@ class ValueLimitRowTest {
             assertThat(redis.call("MSET", "s", "four")).contains("--max-string-bytes");
             assertThat(redis.call("HSET", "h", "f", "four")).isEqualTo(":1");
         }
+    }
+
+    @Test
+    @Tag("proof")
+    void noPowerCutLeavesALargeValueWithoutTheRow() throws IOException {
+        SimulatedFileSystem files = new SimulatedFileSystem();
+        List<SimulatedDisk> cuts = new CopyOnWriteArrayList<>();
+        CrashMode[] modes = CrashMode.values();
+        Runnable cut = () ->
+                cuts.add(files.disk().afterPowerCut(Seeds.random(cuts.size()), modes[cuts.size() % modes.length]));
+        try (VarveServer server = start(files);
+                RedisSocket redis = connect(server)) {
+            files.watch(call -> {
+                if (CallKind.CHANGES.contains(call.kind())) {
+                    cut.run();
+                }
+            });
+            assertThat(redis.call("HSET", "h", "f", LARGEST)).isEqualTo(":1");
+            files.watch(_ -> {});
+            cut.run();
+        }
+        List<String> found = new ArrayList<>();
+        for (SimulatedDisk disk : cuts) {
+            try (VarveServer server = start(new SimulatedFileSystem(disk));
+                    RedisSocket redis = connect(server)) {
+                boolean hasRow = ValueLimitRow.read(server.store().state()) >= LARGEST.length();
+                found.add((hasRow ? "row" : "no row") + redis.call("HSTRLEN", "h", "f"));
+            }
+        }
+        String whole = "row:" + LARGEST.length();
+        assertThat(found).containsOnly("no row:0", "row:0", whole).endsWith(whole);
+    }
+
+    private VarveServer start(SimulatedFileSystem files) {
+        return VarveServer.start(
+                options().build(), new Environment(files, Ticker.system(), InstantSource.system(), new Random()));
     }
 
     private ServerOptions.Builder options() {

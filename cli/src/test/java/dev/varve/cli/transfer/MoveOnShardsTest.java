@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.ExitCode;
 import dev.varve.protocol.ShardStatus;
+import dev.varve.redis.StringItem;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.VarveServer;
 import dev.varve.storage.StoreOptions;
@@ -51,6 +52,12 @@ class MoveOnShardsTest extends FollowFixture {
     }
 
     private VarveServer startNodes(int levelMax) {
+        return startNodes(
+                levelMax,
+                StoreOptions.defaults().withMaxValueBytes(BATCH_BYTES / 2).withMaxBatchBytes(BATCH_BYTES));
+    }
+
+    private VarveServer startNodes(int levelMax, StoreOptions store) {
         Map<String, ClusterSettings.Address> peers = new LinkedHashMap<>();
         try {
             for (String node : List.of("n1", "n2", "n3")) {
@@ -60,25 +67,24 @@ class MoveOnShardsTest extends FollowFixture {
             throw new UncheckedIOException(e);
         }
         peers.keySet().stream()
-                .map(node ->
-                        CompletableFuture.runAsync(() -> startNode(node, peers, levelMax), Thread::startVirtualThread))
+                .map(node -> CompletableFuture.runAsync(
+                        () -> startNode(node, peers, levelMax, store), Thread::startVirtualThread))
                 .toList()
                 .forEach(CompletableFuture::join);
         return node("n1");
     }
 
-    private void startNode(String node, Map<String, ClusterSettings.Address> peers, int levelMax) {
+    private void startNode(String node, Map<String, ClusterSettings.Address> peers, int levelMax, StoreOptions store) {
         int port = Objects.requireNonNull(peers.get(node)).port();
         ClusterSettings cluster = new ClusterSettings(
                 "127.0.0.1", port, peers, true, null, ClusterSettings.Credentials.NONE, 0, 32 << 20, false, false);
-        StoreOptions store =
-                StoreOptions.defaults().withMaxValueBytes(BATCH_BYTES / 2).withMaxBatchBytes(BATCH_BYTES);
         nodes.put(
                 node,
                 VarveServer.start(options(node + "-" + levelMax)
                         .nodeId(node)
                         .cluster(cluster)
                         .store(store)
+                        .maxStringBytes(2 * StringItem.WHOLE_BYTES_MAX)
                         .maxLevel(levelMax)
                         .build()));
     }
@@ -216,6 +222,29 @@ class MoveOnShardsTest extends FollowFixture {
         send(redis, "ZRANGESTORE best ranks 0 4999", "MOVE all 3", "ZREMRANGEBYRANK ranks 0 3999");
         moving.finish();
         verify(redis);
+    }
+
+    @Test
+    void longStringsGoThroughEveryToolOnShards() throws Exception {
+        stopNodes();
+        server = startNodes(ClusterLevel.VERSION_0_5, StoreOptions.defaults());
+        enableShards();
+        RedisAddress redis = startRedis(NO_DELAY);
+        send(redis, "SETRANGE long " + StringItem.WHOLE_BYTES_MAX + " end", "SETRANGE medium 9000000 end");
+        Import moving = new Import(as("", redis), "--all-databases").following();
+        send(redis, "SETBIT long 9 1", "APPEND medium more", "RENAME long renamed", "COPY medium copy");
+        moving.finish();
+        verify(redis);
+
+        Path file = directory.resolve("all.ndjson");
+        succeed("export " + file);
+        send(varve(), "FLUSHALL");
+        succeed("import " + file + " --resume " + directory.resolve("journal"));
+        verify(redis);
+
+        RedisAddress back = startRedis();
+        succeed("export " + as("", back));
+        verify(back);
     }
 
     private static void fill(RedisAddress redis) throws Exception {
