@@ -43,8 +43,8 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Values of the default limit, and transactions beyond a batch, with the least memory that has a limit above 8 MiB:
- * 512 MiB for one server, and 768 MiB in a cluster. The processes have the launcher's heaps, and end if these overflow.
+ * Values of the default limit, and transactions beyond a batch, with {@code --memory 512MiB}. That is the least memory
+ * with a limit above 8 MiB. The processes have the launcher's heaps, and end if these overflow.
  */
 @Tag("proof")
 @Execution(ExecutionMode.SAME_THREAD)
@@ -347,9 +347,8 @@ class ValueLimitTest {
     }
 
     private List<String> server(String name, List<String> line) {
-        Stream<String> own = Stream.of(
-                "--memory=" + memory.getOrDefault(name, name.matches("n\\d") ? "768MiB" : "512MiB"),
-                "--resp=127.0.0.1:" + ports.get(name));
+        Stream<String> own =
+                Stream.of("--memory=" + memory.getOrDefault(name, "512MiB"), "--resp=127.0.0.1:" + ports.get(name));
         return command(Stream.concat(line.stream(), own).toList());
     }
 

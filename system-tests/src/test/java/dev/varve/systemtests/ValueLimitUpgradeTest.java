@@ -42,9 +42,9 @@ class ValueLimitUpgradeTest {
         versions.upgrade("n2");
         versions.upgrade("n3");
         ClusterProcesses.Starter starter = (name, jvm, arguments) ->
-                versions.command(name, with(jvm, "-Xmx288m"), with(arguments, "--resp=127.0.0.1:" + ports.get(name)));
+                versions.command(name, with(jvm, "-Xmx192m"), with(arguments, "--resp=127.0.0.1:" + ports.get(name)));
         try (ClusterProcesses cluster =
-                new ClusterProcesses(directory, NAMES, List.of("--memory=768MiB"), (_, _, port) -> port, starter)) {
+                new ClusterProcesses(directory, NAMES, List.of("--memory=512MiB"), (_, _, port) -> port, starter)) {
             cluster.start().awaitWhole();
             for (String leader : List.of("n1", "n2")) {
                 lead(cluster, leader);

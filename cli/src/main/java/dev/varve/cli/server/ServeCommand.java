@@ -266,7 +266,7 @@ public final class ServeCommand implements Callable<Integer> {
             converter = Sizes.class,
             description =
                     "Largest value that is held whole, such as a field of a hash, up to 64 MiB. Default: an eighth"
-                            + " of the heap, and a twelfth in a cluster. If that is below 24MiB, it is 8MiB.")
+                            + " of the heap, such as 24MiB with --memory 512MiB, but 8MiB with less memory.")
     private @Nullable Long maxValue;
 
     @Option(
@@ -477,8 +477,8 @@ public final class ServeCommand implements Callable<Integer> {
                 builder.maxStringBytes(store.maxValueBytes());
             } else {
                 long heap = Runtime.getRuntime().maxMemory();
-                builder.maxValueBytes(ValueLimits.defaultValueBytes(
-                        memory == null ? heap : Math.min(heap, memory / 8 * 3), raft != null));
+                builder.maxValueBytes(
+                        ValueLimits.defaultValueBytes(memory == null ? heap : Math.min(heap, memory / 8 * 3)));
             }
             if (maxString != null) {
                 builder.maxStringBytes(bytes("--max-string-bytes", maxString, ServerOptions.STRING_BYTES_BOUND));

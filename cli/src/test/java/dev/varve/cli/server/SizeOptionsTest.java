@@ -37,15 +37,8 @@ class SizeOptionsTest {
     @Test
     void theDefaultForValuesIsAnEighthOfTheHeapAndChangesNoBudget() {
         assertThat(Stream.of(96, 191, 192, 300, 512, 4096)
-                        .map(heap -> ValueLimits.defaultValueBytes((long) heap * MIB, false) / MIB))
+                        .map(heap -> ValueLimits.defaultValueBytes((long) heap * MIB) / MIB))
                 .containsExactly(8, 8, 24, 32, 64, 64);
-        assertThat(Stream.of("512MiB", "768MiB")
-                        .map(memory ->
-                                options("--memory=" + memory, "--node-id=n1", "--raft=127.0.0.1:7080", "--bootstrap")
-                                                .maxValueBytes()
-                                        / MIB))
-                .as("a twelfth in a cluster")
-                .containsExactly(8, 24);
         assertThat(options("--memory=511MiB").maxValueBytes()).isEqualTo(8 * MIB);
         assertThat(options("--memory=512MiB").maxValueBytes()).isEqualTo(24 * MIB);
         assertThat(options("--memory=512MiB").store().maxValueBytes()).isEqualTo(8 * MIB);

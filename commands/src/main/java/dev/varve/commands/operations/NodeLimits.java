@@ -20,7 +20,7 @@ public final class NodeLimits {
 
     /** Returns the largest value that a node can replicate. It has the memory for that, whatever its own limit is. */
     public static int capacityBytes(Store store) {
-        int byHeap = ValueLimits.defaultValueBytes(store.state().environment().heapBytes(), true);
+        int byHeap = ValueLimits.defaultValueBytes(store.state().environment().heapBytes());
         ValueLimits limits = of(store).own;
         return Math.max(byHeap, Math.max(limits.valueBytesMax(), limits.writeBytesMax()));
     }

@@ -35,13 +35,10 @@ public record ValueLimits(int valueBytesMax, int writeBytesMax, int stringBytesM
         return new ValueLimits(options.maxValueBytes(), Math.max(options.maxValueBytes(), options.maxBatchBytes()));
     }
 
-    /**
-     * Returns the default of {@code --max-value-bytes}: an eighth of the heap, unless that is small. A node of a
-     * cluster gets a twelfth. When the leader changes, it holds copies of both the old and the new leader's values.
-     */
-    public static int defaultValueBytes(long heapBytes, boolean isInCluster) {
+    /** Returns the default of {@code --max-value-bytes}: an eighth of the heap, unless that is small. */
+    public static int defaultValueBytes(long heapBytes) {
         int usual = StoreOptions.defaults().maxValueBytes();
-        long bytes = heapBytes / (isInCluster ? 12 : 8) / usual * usual; // Similar machines get the same limit.
+        long bytes = heapBytes / 8 / usual * usual; // Machines of about the same size get the same limit.
         return bytes < LARGE_BYTES_MIN ? usual : (int) Math.min(bytes, StoreOptions.VALUE_BYTES_BOUND);
     }
 

@@ -65,6 +65,7 @@ public abstract class Forwarding implements CommandRouter.Ways {
                     long limit =
                             refusal == null ? 2L * StoreOptions.VALUE_BYTES_BOUND + FORWARD_MARGIN_BYTES : bytesMax;
                     send(to, command, (int) Math.max(1, turn.deadline.leftMillis()), limit, arrival, turn::end);
+                    later(turn::sent, 0); // By then the event loop has taken the message off the heap.
                     return;
                 } catch (RuntimeException | Error e) { // The router would keep the command's places for ever.
                     refusal = Tasks.reason(e);

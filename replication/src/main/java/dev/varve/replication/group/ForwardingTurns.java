@@ -58,6 +58,9 @@ public final class ForwardingTurns {
     /** A wait ends this long before the deadline, so that the client learns that nothing was written. */
     private static final int MARGIN_MILLIS = 500;
 
+    /** A turn is given up after this wait for memory. Two nodes that forward to each other hold each other's memory. */
+    private static final long ENCODING_WAIT_MILLIS = 2000;
+
     private static final int HEAP_DIVISOR = 16;
 
     /** The message, the encoded operation in it, and its arguments. */
@@ -96,6 +99,9 @@ public final class ForwardingTurns {
         private final String leader;
         final Deadline deadline;
 
+        /** Completes when the turn no longer needs the memory of this node. */
+        private final CompletableFuture<Empty> encoded = new CompletableFuture<>();
+
         Turn(String leader, long timeoutMillis) {
             this.leader = leader;
             this.deadline = peers.in(timeoutMillis);
@@ -108,26 +114,37 @@ public final class ForwardingTurns {
                 if (!ofCluster) {
                     awaitOwnWrites(bytes);
                 }
-                return peers.call(
-                        leader, 0, CALL, new Request(name, bytes, ofCluster, tenant), deadline.minus(marginMillis));
+                Request request = new Request(name, bytes, ofCluster, tenant);
+                Empty begun = peers.call(leader, 0, CALL, request, deadline.minus(marginMillis));
+                if (!ofCluster && !reserve(bytes, ENCODING_WAIT_MILLIS, encoded)) {
+                    throw new StoreException(StoreException.Kind.OVERLOADED, "other large writes hold the memory");
+                }
+                return begun;
             });
         }
 
-        /**
-         * A node that has just stopped leading still holds copies, and encoding adds more. The memory is not kept,
-         * since two nodes could then wait for each other.
-         */
+        /** Waits without a turn, so that the leader's memory is not held meanwhile. */
         private void awaitOwnWrites(long bytes) {
-            CompletableFuture<Empty> free = new CompletableFuture<>();
-            Runnable release = memory.get().reserve(DECODING_COPIES * bytes, () -> free.complete(Empty.EMPTY));
-            try {
-                var _ = deadline.atMost(deadline.leftMillis() / 2).await(free);
-            } finally {
-                delay.run(release, 0);
-            }
+            CompletableFuture<Empty> waited = new CompletableFuture<>();
+            var _ = reserve(bytes, deadline.leftMillis() / 2, waited);
+            waited.complete(Empty.EMPTY);
+        }
+
+        /** Reserves this node's memory for the copies of a command. Returns whether it has got it in time. */
+        private boolean reserve(long bytes, long waitMillis, CompletableFuture<Empty> until) {
+            CompletableFuture<Empty> reserved = new CompletableFuture<>();
+            Runnable release = memory.get().reserve(DECODING_COPIES * bytes, () -> reserved.complete(Empty.EMPTY));
+            var _ = until.thenRun(() -> delay.run(release, 0));
+            return deadline.atMost(waitMillis).await(reserved);
+        }
+
+        /** Frees the memory in which the command was encoded. */
+        void sent() {
+            encoded.complete(Empty.EMPTY);
         }
 
         void end() {
+            sent();
             var _ = peers.send(
                     leader, 0, CALL, new Request(name, 0, false, Tenant.SYSTEM), null, peers.in(TURN_MILLIS));
         }

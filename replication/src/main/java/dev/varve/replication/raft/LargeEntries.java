@@ -12,6 +12,7 @@ import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,10 +38,13 @@ final class LargeEntries {
 
     private final long largeBytes;
     private final long bytesMax;
+    private final LongSupplier unappliedBytes;
     private final LongSupplier nanos;
 
     /** Held while an entry is read from the disk, since only that tells its size. */
     private final Object reading = new Object();
+
+    private volatile boolean isReading;
 
     @GuardedBy("this")
     private long sentBytes;
@@ -51,7 +55,9 @@ final class LargeEntries {
     @GuardedBy("this")
     private long copyingUntilNanos;
 
-    LargeEntries(long heapBytes, LongSupplier nanos) {
+    /** @param unappliedBytes returns the size of the entries that all replicas hold. It must not block */
+    LargeEntries(long heapBytes, LongSupplier unappliedBytes, LongSupplier nanos) {
+        this.unappliedBytes = unappliedBytes;
         this.largeBytes = Math.max(ORDINARY_BYTES_MAX, heapBytes / HEAP_DIVISOR);
         this.bytesMax = heapBytes / 6; // Above one value of the default limit, so that two followers get it at once.
         this.nanos = nanos;
@@ -82,10 +88,26 @@ final class LargeEntries {
     LogEntry admit(@Nullable LogEntry entry) {
         if (entry instanceof LazyEntry) {
             synchronized (reading) {
-                return (isIdle() && passes(entry)) ? entry : null;
+                return (tryRead(entry) && passes(entry)) ? entry : null;
             }
         }
         return (entry != null && passes(entry)) ? entry : null;
+    }
+
+    /** Reads an entry from the disk. No other large entry is copied meanwhile. */
+    private boolean tryRead(LogEntry entry) {
+        synchronized (this) {
+            if (!isIdle()) {
+                return false;
+            }
+            isReading = true;
+        }
+        try {
+            var _ = entry.getData();
+            return true;
+        } finally {
+            isReading = false;
+        }
     }
 
     private boolean passes(LogEntry entry) {
@@ -100,9 +122,26 @@ final class LargeEntries {
         return begins;
     }
 
-    /** Returns whether the node must refuse an entry for now. A former leader may still be sending its own. */
-    boolean refuses(int entryBytes) {
-        return entryBytes > largeBytes && !hasRoom();
+    /**
+     * Lets a follower copy the entries of a message, unless the node is sending or copying others.
+     *
+     * @return the result of one of the two tasks
+     */
+    <T extends @Nullable Object> T receive(int bytes, Supplier<T> copy, Supplier<T> refusal) {
+        if (bytes <= largeBytes) {
+            return copy.get();
+        } else if (!tryCopy()) {
+            return refusal.get();
+        }
+        try {
+            return copy.get();
+        } finally {
+            endCopy();
+        }
+    }
+
+    private synchronized void endCopy() {
+        copyingUntilNanos = nanos.getAsLong();
     }
 
     /** A read from the disk makes two more copies, so it waits for all large messages. */
@@ -110,8 +149,10 @@ final class LargeEntries {
         return sentBytes == 0 && hasRoom();
     }
 
+    /** One message may always travel, since the entries in memory may wait for it. */
     private synchronized boolean hasRoom() {
-        return sentBytes <= bytesMax && nanos.getAsLong() - copyingUntilNanos >= 0;
+        boolean fits = sentBytes == 0 || (sentBytes <= bytesMax && unappliedBytes.getAsLong() <= bytesMax);
+        return fits && !isReading && nanos.getAsLong() - copyingUntilNanos >= 0;
     }
 
     /**

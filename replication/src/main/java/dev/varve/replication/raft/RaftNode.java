@@ -212,18 +212,25 @@ final class RaftNode extends VotingNode {
     @Override
     public @Nullable Message handleAppendEntriesRequest(AppendEntriesRequest request, RpcRequestClosure done) {
         heardLeader(request.getTerm());
-        if (request.getEntriesCount() > 0
-                && ((lacksMemoryFor(request) && drains())
-                        || largeEntries.refuses(request.getData().size()))) {
-            // JRaft answers the same at its own limit. The leader sends the entries again.
-            return RpcFactoryHelper.responseFactory()
-                    .newResponse(
-                            AppendEntriesResponse.getDefaultInstance(),
-                            RaftError.EBUSY,
-                            "the node's memory for entries is full");
+        if (request.getEntriesCount() > 0 && lacksMemoryFor(request) && drains()) {
+            return busy();
         }
+        return largeEntries.<@Nullable Message>receive(
+                request.getData().size(), () -> append(request, done), RaftNode::busy);
+    }
+
+    private @Nullable Message append(AppendEntriesRequest request, RpcRequestClosure done) {
         enterDurably(request.getTerm());
         return super.handleAppendEntriesRequest(request, done);
+    }
+
+    /** JRaft answers the same at its own limit. The leader sends the entries again. */
+    private static Message busy() {
+        return RpcFactoryHelper.responseFactory()
+                .newResponse(
+                        AppendEntriesResponse.getDefaultInstance(),
+                        RaftError.EBUSY,
+                        "the node's memory for entries is full");
     }
 
     /** A large entry is held twice, and comes again after each lost connection. So these get a third of the limit. */

@@ -222,7 +222,8 @@ public final class ReplicaNode implements AutoCloseable {
         this.largeEntries = state.resources()
                 .shared(
                         LargeEntries.class,
-                        () -> new LargeEntries(environment.heapBytes(), environment.ticker()::nanos));
+                        () -> new LargeEntries(
+                                environment.heapBytes(), entries::unappliedBytes, environment.ticker()::nanos));
         LongSupplier messages = transport.largeCallBytes();
         HeapBudget.of(store).count(entries, () -> entries.unappliedBytes() + messages.getAsLong());
         long recentBytes = RaftSettings.recentBytes(environment.heapBytes());

@@ -4,12 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.commands.sharing.Tenant;
+import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Calls;
+import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.transport.Peers;
+import dev.varve.replication.transport.RaftTransport;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 class ForwardingTurnsTest {
@@ -62,6 +66,39 @@ class ForwardingTurnsTest {
             assertThat(ask(turns, "more0", 0)).isCompleted();
             assertThat(modest).as("another user passes the queue").isCompleted();
             assertThat(queued).isNotDone();
+        }
+    }
+
+    @Test
+    void aSenderEncodesOnlyInMemoryThatItHolds() throws IOException {
+        try (Peers nodes = new Peers()) {
+            RaftTransport leader = nodes.start("a");
+            leader.handle(
+                    MessageIds.FORWARD_TURN,
+                    ForwardingTurns.CALL.handledBy(_ -> CompletableFuture.completedFuture(Empty.EMPTY)));
+            AtomicInteger held = new AtomicInteger();
+            AtomicInteger grants = new AtomicInteger(3);
+            ForwardingTurns.Memory memory = (_, granted) -> {
+                held.incrementAndGet();
+                if (grants.getAndDecrement() > 0) {
+                    granted.run();
+                }
+                return held::decrementAndGet;
+            };
+            ForwardingTurns turns =
+                    new ForwardingTurns(Calls.of(nodes.start("b")), (task, _) -> task.run(), () -> memory, 1600, 0);
+
+            ForwardingTurns.Turn first = turns.new Turn("a", 60_000);
+            first.begin(Tenant.SYSTEM, 200, false).join();
+            assertThat(held).hasValue(1);
+            first.sent();
+            assertThat(held).hasValue(0);
+
+            ForwardingTurns.Turn second = turns.new Turn("a", 60_000);
+            assertThatThrownBy(() -> second.begin(Tenant.SYSTEM, 200, false).join())
+                    .hasMessageContaining("other large writes hold the memory");
+            second.end();
+            assertThat(held).hasValue(0);
         }
     }
 

@@ -4,21 +4,56 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.fail;
 
 import com.alipay.sofa.jraft.entity.LogEntry;
+import com.alipay.sofa.jraft.entity.LogId;
 import java.nio.ByteBuffer;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class LargeEntriesTest {
 
     private static final int BYTES = 10 << 20;
 
+    private final AtomicLong nanos = new AtomicLong();
+    private final AtomicLong unapplied = new AtomicLong(BYTES);
+    private final LargeEntries entries = new LargeEntries(8L * BYTES, unapplied::get, nanos::get);
+    private final LogEntry large = new LogEntry();
+
+    @BeforeEach
+    void join() {
+        entries.join(this);
+        large.setId(new LogId(1, 1));
+        large.setData(ByteBuffer.allocate(BYTES));
+    }
+
+    private boolean refuses(int bytes) {
+        return entries.receive(bytes, () -> false, () -> true);
+    }
+
+    @Test
+    void onlyOneMessageTravelsBesideTheEntryOfAnotherLeader() {
+        unapplied.addAndGet(BYTES);
+        assertThat(entries.admit(large)).isNotNull();
+        entries.count(this, BYTES);
+        assertThat(entries.admit(large)).isNull();
+        unapplied.addAndGet(-BYTES);
+        assertThat(entries.admit(large)).isNotNull();
+    }
+
+    @Test
+    void nothingElseIsCopiedWhileAnEntryIsReceivedOrRead() {
+        Supplier<LogEntry> alone = () -> {
+            assertThat(entries.admit(large)).isNull();
+            assertThat(refuses(BYTES)).isTrue();
+            return large;
+        };
+        assertThat(entries.receive(BYTES, alone, () -> null)).isNotNull();
+        assertThat(entries.admit(new LazyEntry(1, 1, alone))).isNotNull();
+    }
+
     @Test
     void twoLargeEntriesTravelAtOnceAndSmallOnesNeverWait() {
-        AtomicLong nanos = new AtomicLong();
-        LargeEntries entries = new LargeEntries(8L * BYTES, nanos::get);
-        entries.join(this);
-        LogEntry large = new LogEntry();
-        large.setData(ByteBuffer.allocate(BYTES));
         for (int i = 0; i < 2; i++) {
             assertThat(entries.admit(large)).isNotNull();
             assertThat(entries.admit(large)).as("while the first is copied").isNull();
@@ -28,8 +63,8 @@ class LargeEntriesTest {
         assertThat(entries.admit(new LazyEntry(1, 1, () -> fail("read without room"))))
                 .isNull();
         assertThat(entries.admit(new LogEntry())).isNotNull();
-        assertThat(entries.refuses(BYTES)).isTrue();
-        assertThat(entries.refuses(1)).isFalse();
+        assertThat(refuses(BYTES)).isTrue();
+        assertThat(refuses(1)).isFalse();
 
         entries.count(this, -BYTES);
         assertThat(entries.admit(new LazyEntry(1, 1, () -> fail("read beside a message"))))

@@ -19,6 +19,9 @@ import java.nio.ByteOrder;
  */
 final class ValueSegmentWriter {
 
+    /** A larger value stays as it is. Compressing it would take a second copy, for which no budget has room. */
+    private static final int COMPRESSED_BYTES_MAX = 16 << 20;
+
     private final Segment segment;
     private final Codec codec;
     private final boolean thorough;
@@ -73,7 +76,8 @@ final class ValueSegmentWriter {
                 + Frames.extraBytes(frame.flags() & ~Frames.CODEC_MASK)
                 + frame.keyLength()
                 + frame.originalLength();
-        int stored = frame.codec() == Frames.NO_CODEC ? compress(frame) : 0;
+        int stored =
+                frame.codec() == Frames.NO_CODEC && frame.valueLength() <= COMPRESSED_BYTES_MAX ? compress(frame) : 0;
         if (stored > 0) {
             int length = compressed.limit();
             compressed.putInt(0, Checksum.of(compressed, Integer.BYTES, length - Integer.BYTES) ^ salt);

@@ -121,6 +121,14 @@ class ValueSegmentsTest {
     }
 
     @Test
+    void aValueAbove16MiBIsNotCompressed() throws Exception {
+        ValueRunWriter run = values.newRun();
+        assertThat(run.add(frame("a", new byte[16 << 20])).codec()).isEqualTo(Codec.LZ4.flags());
+        assertThat(run.add(frame("b", new byte[(16 << 20) + 1])).codec()).isEqualTo(Frames.NO_CODEC);
+        run.finish();
+    }
+
+    @Test
     void aCompressedValueIsMovedAgainAsItIs() throws Exception {
         ValueRunWriter run = values.newRun();
         byte[] half = halfRandom(1, 1000);
