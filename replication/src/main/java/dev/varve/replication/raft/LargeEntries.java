@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -38,13 +39,13 @@ final class LargeEntries {
 
     private final long largeBytes;
     private final long bytesMax;
-    private final LongSupplier unappliedBytes;
+    private final LongSupplier otherBytes;
     private final LongSupplier nanos;
 
-    /** Held while an entry is read from the disk, since only that tells its size. */
-    private final Object reading = new Object();
+    /** Held while an entry is read from the disk, since only that tells its size. Fair, since reads come in series. */
+    private final ReentrantLock reading = new ReentrantLock(true);
 
-    private volatile boolean isReading;
+    private volatile boolean isReceiving;
 
     @GuardedBy("this")
     private long sentBytes;
@@ -55,9 +56,9 @@ final class LargeEntries {
     @GuardedBy("this")
     private long copyingUntilNanos;
 
-    /** @param unappliedBytes returns the size of the entries that all replicas hold. It must not block */
-    LargeEntries(long heapBytes, LongSupplier unappliedBytes, LongSupplier nanos) {
-        this.unappliedBytes = unappliedBytes;
+    /** @param otherBytes see {@link EntryMemory#otherUnappliedBytes}. It must not block */
+    LargeEntries(long heapBytes, LongSupplier otherBytes, LongSupplier nanos) {
+        this.otherBytes = otherBytes;
         this.largeBytes = Math.max(ORDINARY_BYTES_MAX, heapBytes / HEAP_DIVISOR);
         this.bytesMax = heapBytes / 6; // Above one value of the default limit, so that two followers get it at once.
         this.nanos = nanos;
@@ -87,39 +88,46 @@ final class LargeEntries {
     @Nullable
     LogEntry admit(@Nullable LogEntry entry) {
         if (entry instanceof LazyEntry) {
-            synchronized (reading) {
-                return (tryRead(entry) && passes(entry)) ? entry : null;
+            reading.lock();
+            try {
+                return (isIdle() && passes(entry)) ? entry : null;
+            } finally {
+                reading.unlock();
             }
         }
         return (entry != null && passes(entry)) ? entry : null;
     }
 
-    /** Reads an entry from the disk. No other large entry is copied meanwhile. */
-    private boolean tryRead(LogEntry entry) {
-        synchronized (this) {
-            if (!isIdle()) {
+    private boolean passes(LogEntry entry) {
+        return entry.getData() == null || entry.getData().remaining() <= largeBytes || tryCopy(false);
+    }
+
+    /** Waits for a short read, but not for a long one: the caller may hold locks of JRaft. */
+    private boolean tryCopy(boolean receives) {
+        try {
+            if (!reading.tryLock(RETRY_MILLIS, TimeUnit.MILLISECONDS)) {
                 return false;
             }
-            isReading = true;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return false;
         }
         try {
-            var _ = entry.getData();
-            return true;
+            return tryReserve(receives);
         } finally {
-            isReading = false;
+            reading.unlock();
         }
     }
 
-    private boolean passes(LogEntry entry) {
-        return entry.getData() == null || entry.getData().remaining() <= largeBytes || tryCopy();
-    }
-
-    private synchronized boolean tryCopy() {
-        boolean begins = hasRoom();
-        if (begins) {
+    private synchronized boolean tryReserve(boolean receives) {
+        if (!hasRoom()) {
+            return false;
+        } else if (receives) {
+            isReceiving = true;
+        } else {
             copyingUntilNanos = nanos.getAsLong() + COPY_NANOS;
         }
-        return begins;
+        return true;
     }
 
     /**
@@ -130,18 +138,14 @@ final class LargeEntries {
     <T extends @Nullable Object> T receive(int bytes, Supplier<T> copy, Supplier<T> refusal) {
         if (bytes <= largeBytes) {
             return copy.get();
-        } else if (!tryCopy()) {
+        } else if (!tryCopy(true)) {
             return refusal.get();
         }
         try {
             return copy.get();
         } finally {
-            endCopy();
+            isReceiving = false;
         }
-    }
-
-    private synchronized void endCopy() {
-        copyingUntilNanos = nanos.getAsLong();
     }
 
     /** A read from the disk makes two more copies, so it waits for all large messages. */
@@ -151,8 +155,8 @@ final class LargeEntries {
 
     /** One message may always travel, since the entries in memory may wait for it. */
     private synchronized boolean hasRoom() {
-        boolean fits = sentBytes == 0 || (sentBytes <= bytesMax && unappliedBytes.getAsLong() <= bytesMax);
-        return fits && !isReading && nanos.getAsLong() - copyingUntilNanos >= 0;
+        boolean fits = sentBytes == 0 || (sentBytes <= bytesMax && otherBytes.getAsLong() <= largeBytes);
+        return fits && !isReceiving && nanos.getAsLong() - copyingUntilNanos >= 0;
     }
 
     /**

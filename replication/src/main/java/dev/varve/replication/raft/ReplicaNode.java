@@ -223,7 +223,7 @@ public final class ReplicaNode implements AutoCloseable {
                 .shared(
                         LargeEntries.class,
                         () -> new LargeEntries(
-                                environment.heapBytes(), entries::unappliedBytes, environment.ticker()::nanos));
+                                environment.heapBytes(), entries::otherUnappliedBytes, environment.ticker()::nanos));
         LongSupplier messages = transport.largeCallBytes();
         HeapBudget.of(store).count(entries, () -> entries.unappliedBytes() + messages.getAsLong());
         long recentBytes = RaftSettings.recentBytes(environment.heapBytes());

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.fail;
 import com.alipay.sofa.jraft.entity.LogEntry;
 import com.alipay.sofa.jraft.entity.LogId;
 import java.nio.ByteBuffer;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.BeforeEach;
@@ -16,8 +17,8 @@ class LargeEntriesTest {
     private static final int BYTES = 10 << 20;
 
     private final AtomicLong nanos = new AtomicLong();
-    private final AtomicLong unapplied = new AtomicLong(BYTES);
-    private final LargeEntries entries = new LargeEntries(8L * BYTES, unapplied::get, nanos::get);
+    private final EntryMemory memory = new EntryMemory();
+    private final LargeEntries entries = new LargeEntries(8L * BYTES, memory::otherUnappliedBytes, nanos::get);
     private final LogEntry large = new LogEntry();
 
     @BeforeEach
@@ -33,19 +34,25 @@ class LargeEntriesTest {
 
     @Test
     void onlyOneMessageTravelsBesideTheEntryOfAnotherLeader() {
-        unapplied.addAndGet(BYTES);
+        memory.join().countUnapplied(() -> 2 * BYTES);
+        EntryMemory.Part other = memory.join();
+        other.countUnapplied(() -> BYTES);
         assertThat(entries.admit(large)).isNotNull();
         entries.count(this, BYTES);
         assertThat(entries.admit(large)).isNull();
-        unapplied.addAndGet(-BYTES);
+        other.close();
         assertThat(entries.admit(large)).isNotNull();
     }
 
     @Test
     void nothingElseIsCopiedWhileAnEntryIsReceivedOrRead() {
         Supplier<LogEntry> alone = () -> {
-            assertThat(entries.admit(large)).isNull();
-            assertThat(refuses(BYTES)).isTrue();
+            assertThat(CompletableFuture.supplyAsync(() -> entries.admit(large), Thread::startVirtualThread)
+                            .join())
+                    .isNull();
+            assertThat(CompletableFuture.supplyAsync(() -> refuses(BYTES), Thread::startVirtualThread)
+                            .join())
+                    .isTrue();
             return large;
         };
         assertThat(entries.receive(BYTES, alone, () -> null)).isNotNull();

@@ -122,7 +122,9 @@ public final class LogSample {
             int end = (int) Math.min(to, frameEnd);
             if (bytes.get(at + 4) == FrameKind.PUT && frameEnd - valueAt > inlineBytesMax) {
                 byte[] value = copy(bytes, valueAt, end);
-                int length = codec.compress(value, 0, value.length, compressed, 0);
+                int length = frameEnd - valueAt > ValueSegmentWriter.COMPRESSED_BYTES_MAX
+                        ? 0
+                        : codec.compress(value, 0, value.length, compressed, 0);
                 loggedBytes += end - at;
                 storedBytes += length == 0 ? end - at : valueAt - at + Integer.BYTES + length;
                 boolean isSmall = frameEnd - valueAt <= SCATTERED_VALUE_BYTES;

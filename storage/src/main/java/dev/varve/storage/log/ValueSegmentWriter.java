@@ -20,7 +20,7 @@ import java.nio.ByteOrder;
 final class ValueSegmentWriter {
 
     /** A larger value stays as it is. Compressing it would take a second copy, for which no budget has room. */
-    private static final int COMPRESSED_BYTES_MAX = 16 << 20;
+    static final int COMPRESSED_BYTES_MAX = 16 << 20;
 
     private final Segment segment;
     private final Codec codec;
