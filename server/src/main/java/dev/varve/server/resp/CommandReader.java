@@ -101,16 +101,21 @@ final class CommandReader extends Intake {
             if (overflow.isOver(now) && !hasInput()) {
                 connection.closeWhenSent();
             }
-        } else if ((state() == State.HEAD || state() == State.MEMORY) && backlog.isStuck(now)) {
+        } else if ((state() == State.HEAD || commandWaits()) && backlog.isStuck(now)) {
             refusePipeline();
         } else if (backlog.hasInput() || !connection.channel().isWritable() || blocksOwnMemory()) {
             advance(); // Memory may have become free.
         }
     }
 
+    /** Its turn may never come: an earlier reply can wait until the client reads. */
+    private boolean commandWaits() {
+        return state() == State.MEMORY || state() == State.TURN;
+    }
+
     private void refusePipeline() {
         overflow = new PipelineRefusal(connection);
-        if (state() == State.MEMORY) {
+        if (commandWaits()) {
             if (!decoder.hasBegun()) { // The command has been read completely.
                 overflow.add();
             }

@@ -35,6 +35,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Clients that send bad input, or do not read their replies, disturb no other client. */
 class RespGuardsTest {
@@ -190,6 +192,30 @@ class RespGuardsTest {
             assertThatThrownBy(client::reply).isInstanceOf(EOFException.class);
         }
         assertThat(other.call("SET", "large", "x".repeat(8_000_000))).isEqualTo("+OK");
+    }
+
+    /** Each of these commands waits until the long reply is sent. */
+    @ParameterizedTest
+    @ValueSource(strings = {"SET k LONG", "HSET k f LONG", "BLPOP k 1", "SCAN 0", "SUBSCRIBE k"})
+    @Tag("proof")
+    @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void aPipelineBeyondTheLimitIsAlsoRefusedBehindAStreamedReply(String line) throws Exception {
+        String value = "v".repeat(9_000_000);
+        assertThat(other.call("SETRANGE", "long", "29999999", "x")).isEqualTo(":30000000");
+        try (RedisSocket client = connect()) {
+            client.sendAll(List.of(
+                    List.of("GET", "long"), List.of(line.replace("LONG", value).split(" "))));
+            for (int i = 0; i < 10; i++) {
+                client.sendAll(List.of(List.of("SET", "k", value)));
+            }
+            assertThat(other.call("SET", "large", "x".repeat(8_000_000))).isEqualTo("+OK");
+            assertThat(client.reply().length()).isEqualTo("$30000000 ".length() + 30_000_000);
+            for (int i = 0; i < 11; i++) {
+                assertThat(client.reply()).contains("the pipeline is too long");
+            }
+            assertThatThrownBy(client::reply).isInstanceOf(EOFException.class);
+        }
+        assertThat(other.call("EXISTS", "k")).isEqualTo(":0");
     }
 
     @Test
