@@ -216,7 +216,8 @@ abstract class RunMemory extends RunBudget {
             throw stop(Wait.MEMORY);
         } else if (large && all > checkedBytes) {
             if (!memory.node().heap.mayKeep(all)) {
-                throw abort(HeapBudget.full());
+                boolean canFit = PendingCommand.LOG_COPIES * command.command.sizeBytes() <= memory.runBytesMax();
+                throw abort(canFit ? HeapBudget.full() : tooLarge(memory.runBytesMax()));
             }
             checkedBytes = all + all / 16;
         }
@@ -225,7 +226,7 @@ abstract class RunMemory extends RunBudget {
     private static StoreException tooLarge(long bytesMax) {
         return new StoreException(
                 StoreException.Kind.TOO_LARGE,
-                "the script or transaction needs more than the limit of " + bytesMax
+                "the script, transaction or MSET needs more than the limit of " + bytesMax
                         + " bytes of memory for its keys, changes and reply; nothing was written. "
                         + (bytesMax < ValueMemory.LARGE_BYTES_MAX
                                 ? "Start the server with a larger --memory"

@@ -78,6 +78,10 @@ class ValueLimitTest {
     void oneServerTakesThemAndKeepsThemWithLessMemory() throws Exception {
         ServerProcess server = single("one").start();
         writeEachKind("one", server);
+        for (int megabytes = 28; megabytes <= 40; megabytes += 4) { // No repetition could help.
+            softly.assertThat(shown(exec("one", "SET", megabytes, 1_000_000))).matches("-ERR .*limit.*--memory.*");
+        }
+        softly.assertThat(putItem(server, largest + "x".repeat(2 << 20)).body()).contains("--max-value-bytes");
         server.kill();
 
         memory.put("one", "256MiB");
@@ -248,32 +252,40 @@ class ValueLimitTest {
         transaction(node, "RPUSH");
         transaction(node, "SET");
 
+        HttpResponse<String> answer = putItem(server, largest);
+        softly.assertThat(answer.statusCode()).as(answer.body()).isEqualTo(200);
+        expectLargest(node, "GETDEL", "item");
+    }
+
+    private static HttpResponse<String> putItem(ServerProcess server, String value) throws Exception {
         HttpRequest batch = HttpRequest.newBuilder(URI.create(server.url() + "/v1/batch"))
                 .POST(HttpRequest.BodyPublishers.ofString(
                         "{\"if\":[{\"key\":\"item\",\"exists\":false}],\"do\":[{\"put\":{\"key\":\"item\",\"value64\":\""
-                                + Base64.getEncoder().encodeToString(largest.getBytes(ISO_8859_1)) + "\"}}]}"))
+                                + Base64.getEncoder().encodeToString(value.getBytes(ISO_8859_1)) + "\"}}]}"))
                 .build();
         try (HttpClient http = HttpClient.newHttpClient()) {
-            HttpResponse<String> answer = http.send(batch, HttpResponse.BodyHandlers.ofString());
-            softly.assertThat(answer.statusCode()).as(answer.body()).isEqualTo(200);
+            return http.send(batch, HttpResponse.BodyHandlers.ofString());
         }
-        expectLargest(node, "GETDEL", "item");
     }
 
     /** Writes 10,000 keys with 11 MB. */
     private void transaction(String node, String command) throws IOException {
         int count = 10_000;
+        softly.assertThat(shown(exec(node, command, count, 1100))).as(command).startsWith("[");
+        expect(node, ":2", "EXISTS", command + 1, command + count);
+    }
+
+    private String exec(String node, String command, int count, int valueBytes) throws IOException {
         try (RedisConnection redis = new RedisConnection(ports.get(node))) {
             redis.call("MULTI");
             for (int i = 1; i <= count; i++) {
-                redis.send(command, command + i, "s".repeat(1100));
+                redis.send(command, command + i, "s".repeat(valueBytes));
             }
             for (int i = 1; i <= count; i++) {
                 assertThat(redis.reply()).isEqualTo("+QUEUED");
             }
-            softly.assertThat(shown(redis.call("EXEC"))).as(command).startsWith("[");
+            return redis.call("EXEC");
         }
-        expect(node, ":2", "EXISTS", command + 1, command + count);
     }
 
     private void expect(String node, String pattern, String... command) throws IOException {

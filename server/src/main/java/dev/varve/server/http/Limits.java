@@ -66,7 +66,8 @@ final class Limits {
                 actualBytes,
                 limitBytes,
                 "--max-batch-bytes, which allows " + (times == 2 ? "twice" : times + " times")
-                        + " its value for the JSON");
+                        + " its value for the JSON"
+                        + (times == 2 ? "" : ". For one large value, raise --max-value-bytes or --memory"));
     }
 
     /** @param otherRemedy continues the advice to send less; may be empty */

@@ -192,7 +192,8 @@ final class RespServer extends PortContext {
         if (sizeBytes > max) {
             return "ERR " + what + " has " + sizeBytes + " bytes, but at most " + max
                     + " are allowed. The server's options --max-batch-bytes and --max-value-bytes set the limit. The"
-                    + " default of the latter grows with --memory";
+                    + " default of the latter grows with --memory"
+                    + (limits().stringBytesMax() > max ? ". Only a SET outside a transaction may be larger" : "");
         }
         return memoryBytes > shareBytes() ? "ERR " + exceedsShare(what, memoryBytes) : null;
     }
