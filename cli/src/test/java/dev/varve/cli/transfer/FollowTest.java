@@ -236,7 +236,7 @@ class FollowTest extends FollowFixture {
 
         Import moving = new Import(source).following();
         succeed("quota set cache: --max 1MiB --when-full evict");
-        eval(redis, "for i = 1, 14 do redis.call('SETRANGE', 'cache:' .. i, 100000, 'x') end");
+        eval(redis, "for i = 1, 14 do redis.call('SET', 'cache:' .. i, string.rep('x', 100000)) end");
         catchUp(redis, "");
         do { // The list shows an eviction a moment after its write.
             succeed("quota list -o json");
