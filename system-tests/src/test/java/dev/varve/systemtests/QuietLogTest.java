@@ -39,11 +39,15 @@ class QuietLogTest {
                 for (int round = 0; round < ROUNDS; round++) {
                     operate(cluster, client, writers);
                 }
-                for (String name : cluster.names()) {
-                    assertThat(cluster.node(name).stop()).isZero();
-                }
+                assertThat(cluster.node("n1").stop()).isZero();
+                cluster.assertNoComplaints();
+                assertThat(cluster.node("n2").stop()).isZero();
+                assertThat(cluster.node("n3").stop()).isZero();
             }
-            cluster.assertNoComplaints();
+            assertThat(cluster.node("n2").complaints()).isEmpty();
+            assertThat(cluster.node("n3").complaints())
+                    .as("the last node may notice that it is alone")
+                    .allMatch(line -> line.contains("a majority of the voters has not answered"));
         }
     }
 

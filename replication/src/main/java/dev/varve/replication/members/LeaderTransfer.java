@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -150,13 +151,14 @@ public final class LeaderTransfer {
     /**
      * Transfers leadership if this node has it, and waits until another node leads. A transfer may fail because members
      * are being changed, or because the successor does not take over. It is then tried again, unless all other voters
-     * have gone.
+     * have gone. A node that has lost its connections to all of them makes no attempt.
      *
      * @param attempts the maximum number of successors that do not take over
      * @param attemptMillis the time limit for each of them
      */
     public void now(int attempts, long attemptMillis) {
-        if (replica.leadingTerm() == 0) {
+        if (replica.leadingTerm() == 0
+                || otherVoters().noneMatch(node -> transport.trouble(node).isEmpty())) {
             return;
         }
         long end = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(attempts * attemptMillis);
@@ -183,9 +185,13 @@ public final class LeaderTransfer {
     }
 
     private boolean othersAreGone() {
+        return otherVoters().allMatch(statuses::isGone);
+    }
+
+    private Stream<String> otherVoters() {
         return known.members().voters().stream()
                 .map(MessageIds::node)
-                .allMatch(node -> node.equals(transport.identity().node()) || statuses.isGone(node));
+                .filter(node -> !node.equals(transport.identity().node()));
     }
 
     /**

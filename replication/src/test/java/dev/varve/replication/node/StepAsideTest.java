@@ -3,6 +3,10 @@ package dev.varve.replication.node;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
 import dev.varve.replication.members.ClusterOptions;
@@ -17,6 +21,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
 
 /** When {@link ServedStore#stepAside} returns, the node follows another leader, if one can be elected. */
 @Tag("proof")
@@ -53,6 +58,37 @@ class StepAsideTest {
             cluster.node(leader).stepAside();
             assertThat(cluster.node(leader).view().leader()).isNotNull().isNotEqualTo(leader);
         }
+    }
+
+    @Test
+    void theLastNodeTransfersNothing() throws Exception {
+        Logger logger = (Logger) LoggerFactory.getLogger(ReplicatedStore.class);
+        Level level = logger.getLevel();
+        ListAppender<ILoggingEvent> log = new ListAppender<>();
+        log.start();
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
+            String leader = cluster.awaitLeader(null);
+            ClusterNode last = cluster.node(leader);
+            for (String name : InProcessCluster.NAMES) {
+                if (!name.equals(leader)) {
+                    cluster.stop(name);
+                }
+            }
+            InProcessCluster.until(
+                    "both connections are lost",
+                    () -> last.view().members().stream()
+                                    .filter(member -> !member.reachable()
+                                            && !member.trouble().isEmpty())
+                                    .count()
+                            == 2);
+            logger.setLevel(Level.WARN);
+            logger.addAppender(log);
+            last.stepAside();
+        } finally {
+            logger.detachAppender(log);
+            logger.setLevel(level);
+        }
+        assertThat(log.list).map(ILoggingEvent::getFormattedMessage).noneMatch(line -> line.contains("transfer"));
     }
 
     /** JRaft tells this node late that it no longer leads, because a callback of a write takes long. */
