@@ -247,6 +247,20 @@ class CollectionAtRestTest {
     }
 
     @Test
+    @Tag("proof")
+    void valuesThatAreTooLargeToCompressStayInTheLog() {
+        byte[] zeros = new byte[17 << 20];
+        try (Store store = open(files, OPTIONS.withMaxValueBytes(zeros.length))) {
+            for (int i = 0; i < 4; i++) {
+                store.put(key(i), zeros, Durability.ACCEPTED);
+            }
+            store.compact();
+            rest(store);
+            assertThat(store.stats().movedBytes()).isZero();
+        }
+    }
+
+    @Test
     void readersDelayItAndEndItWithoutLosingItsWork() {
         try (Store store = filled(OPTIONS)) {
             for (int i = 0; i < 3; i++) {
