@@ -410,6 +410,7 @@ public final class ClusterDiscovery implements Founder, AutoCloseable {
                                     + " Otherwise restore both with the same --to, --nodes and --restore-id");
                 }
             } catch (IOException | IllegalArgumentException e) {
+                addresses.unreachable(peer, address);
                 troubles.put(peer, String.valueOf(e.getMessage()));
             }
         }

@@ -34,6 +34,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Nodes with empty directories, and nodes with the store of a single server. */
 class ClusterDiscoveryTest {
@@ -44,6 +46,10 @@ class ClusterDiscoveryTest {
     private final Map<String, InetSocketAddress> peers = new TreeMap<>();
 
     private ClusterDiscovery search(String node, boolean founds, BooleanSupplier stopped) {
+        return search(node, founds, stopped, new PeerAddressBook(peers));
+    }
+
+    private ClusterDiscovery search(String node, boolean founds, BooleanSupplier stopped, PeerAddressBook addresses) {
         ClusterOptions options = new ClusterOptions(
                 node,
                 Objects.requireNonNull(peers.get(node)),
@@ -57,7 +63,7 @@ class ClusterDiscoveryTest {
                 false,
                 false);
         return new ClusterDiscovery(
-                options, new PeerAddressBook(peers), TransportSecurity.none(), Ticker.system(), stopped, words -> {});
+                options, addresses, TransportSecurity.none(), Ticker.system(), stopped, words -> {});
     }
 
     private void listen(String... nodes) throws IOException {
@@ -101,6 +107,31 @@ class ClusterDiscoveryTest {
         listen("a", "b", "c");
         try (ClusterDiscovery founder = search("a", true, afterRounds(3))) {
             assertThatThrownBy(founder::decide).isInstanceOf(InterruptedIOException.class);
+        }
+    }
+
+    /** A node that gives up its store keeps its address book, in which either address may have failed last. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aSearchTriesBothAddressesOfAPeer(boolean hasMoved) throws Exception {
+        listen("a", "b");
+        InetSocketAddress given = Objects.requireNonNull(peers.get("b"));
+        InetSocketAddress reported = new InetSocketAddress(given.getAddress(), FreePort.find());
+        PeerAddressBook addresses = new PeerAddressBook(peers);
+        addresses.refresh();
+        addresses.learn("b", "127.0.0.1:" + reported.getPort(), Runnable::run);
+        if (!hasMoved) {
+            addresses.unreachable("b", given);
+        }
+        try (var _ = RaftTransport.start(
+                        new TransportIdentity(MessageIds.cluster(7), "b"),
+                        TransportSecurity.none(),
+                        new PeerAddressBook(Map.of()),
+                        hasMoved ? reported : given,
+                        TransportOptions.defaults(),
+                        Ticker.system());
+                ClusterDiscovery search = search("a", false, afterRounds(20), addresses)) {
+            assertThat(search.search().incarnation()).isEqualTo(7);
         }
     }
 
