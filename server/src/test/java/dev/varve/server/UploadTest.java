@@ -138,7 +138,8 @@ class UploadTest {
         String refusal = "(507 .*quota-exceeded|-OOM).* quota of 1048576 .*";
         long before = server.served().replica().store().revision();
         assertThat(Uploader.put(server, way, "q1", "x".repeat(128 * PIECE_BYTES)))
-                .matches(refusal);
+                .matches(refusal)
+                .contains("would add at least ");
         assertThat(server.served().replica().store().revision() - before).isLessThan(80);
         awaitRows(server, "q1", 0);
 

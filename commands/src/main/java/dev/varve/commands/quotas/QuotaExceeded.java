@@ -21,6 +21,15 @@ public final class QuotaExceeded {
 
     /** Returns the failure for a write that would go far beyond the limit by itself. */
     public static StoreException tooLarge(Quota quota, long bytes) {
+        return wouldAdd(quota, Long.toString(bytes));
+    }
+
+    /** Like {@link #tooLarge}, for a write of which only a part is known, such as an upload. */
+    static StoreException partTooLarge(Quota quota, long bytes) {
+        return wouldAdd(quota, "at least " + bytes);
+    }
+
+    private static StoreException wouldAdd(Quota quota, String bytes) {
         return failure("the write would add " + bytes + " bytes under " + Quota.shown(quota.prefix())
                 + " at once, which is too much for the quota of " + quota.maxBytes() + " bytes");
     }

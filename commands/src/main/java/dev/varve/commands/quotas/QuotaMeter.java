@@ -132,7 +132,7 @@ public final class QuotaMeter {
         Verdict verdict = bytes <= 0 || isClosed ? Verdict.PASSES : judge(bytes, false, 0);
         if (verdict == Verdict.FULL || verdict == Verdict.TOO_LARGE) {
             refusedWrites++;
-            throw verdict == Verdict.FULL ? QuotaExceeded.full(quota) : QuotaExceeded.tooLarge(quota, bytes);
+            throw verdict == Verdict.FULL ? QuotaExceeded.full(quota) : QuotaExceeded.partTooLarge(quota, bytes);
         }
     }
 
