@@ -54,8 +54,9 @@
     <!-- Some libraries still use Unsafe, which is not worth a warning in tests. -->
     <varve.test.jvm>-Xmx768m --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow ${varve.test.compiler}</varve.test.jvm>
     <!-- Most tests end before optimized code pays off: without it they take two thirds of the processor time. Modules
-         whose tests look for races leave this empty, since the optimizing compiler shows more of them. -->
-    <varve.test.compiler>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</varve.test.compiler>
+         whose tests look for races leave this empty, since the optimizing compiler shows more of them. The
+         two sizes prevent full collections, whose pauses make the leaders of a cluster in one process step down. -->
+    <varve.test.compiler>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:ReservedCodeCacheSize=240m -XX:MetaspaceSize=128m</varve.test.compiler>
     <!-- An ordinary build leaves out the tests with the tag "proof", and runs few seeds. See the profile "proofs". -->
     <excludedGroups>proof</excludedGroups>
     <varve.proofs>false</varve.proofs>
