@@ -68,6 +68,22 @@ class BalancerSimulationTest {
     }
 
     @Test
+    void neighboursAreMergedOnlyBelowAQuarterOfTheBusyRate() {
+        ModelCluster cluster = oneShard(Pattern.EVEN, 125);
+        Shard lower = cluster.shards.getFirst();
+        Shard upper = cluster.addShard(lower.voters, false, 0, GIB);
+        upper.rate = 125;
+        lower.next = upper;
+        settle(cluster);
+        new Limits(cluster).checkStable();
+        assertThat(cluster.shards).hasSize(2);
+
+        upper.rate = 124;
+        settle(cluster);
+        assertThat(cluster.shards).hasSize(1);
+    }
+
+    @Test
     void loadThatNoSplitWouldDivideCausesNone() {
         for (Pattern pattern : List.of(Pattern.ASCENDING, Pattern.ONE_KEY, Pattern.SEVERAL_KEYS)) {
             ModelCluster cluster = oneShard(pattern, 50_000);

@@ -11,6 +11,12 @@ import org.jspecify.annotations.Nullable;
 /** The promises of the documents about the balancer, written without its code. For the steps of one plan. */
 final class Limits {
 
+    /** Nodes report whole requests. So the balancer may or may not act on a rate that is this near to a threshold. */
+    private static final double ROUNDING = 0.1;
+
+    /** The same for a threshold that depends on the rates of all shards. */
+    private static final double TOTAL_ROUNDING = 1;
+
     private final ModelCluster cluster;
     private final long splitBytes;
     private final Set<Integer> groups = new HashSet<>();
@@ -52,7 +58,7 @@ final class Limits {
                 Shard shard = cluster.shard(step);
                 require(
                         split.rule() == Rule.LOAD
-                                ? isHot(shard)
+                                ? isHot(shard, TOTAL_ROUNDING)
                                         && shard.voters.stream().allMatch(node -> node.held < node.replicaLimit / 2)
                                 : shard.bytes() > splitBytes && !shard.keyless,
                         "only a large shard is split, or one whose load a split divides",
@@ -90,7 +96,7 @@ final class Limits {
     private void check(Plan.Merge merge, Shard target, Shard source) {
         require(cluster.mayMerge && groups.add(source.id) && source.copy == null, "the source is idle", merge);
         require(
-                isSmallAndIdle(target, source) || isSmallAndIdle(source, target),
+                isSmallAndIdle(target, source, ROUNDING) || isSmallAndIdle(source, target, ROUNDING),
                 "only small, idle neighbours without a pin are merged",
                 merge);
         require(target.bytes() >= source.bytes(), "the larger shard copies", merge);
@@ -106,20 +112,20 @@ final class Limits {
         }
     }
 
-    private boolean isSmallAndIdle(Shard lower, Shard upper) {
+    private boolean isSmallAndIdle(Shard lower, Shard upper, double slack) {
         return upper.equals(lower.next)
                 && !lower.pinned
                 && lower.bytes() + upper.bytes() < splitBytes / 4
-                && lower.rate + upper.rate < 250.1;
+                && lower.rate + upper.rate < 250 + slack;
     }
 
-    private boolean isHot(Shard shard) {
+    private boolean isHot(Shard shard, double slack) {
         double total = cluster.shards.stream().mapToDouble(each -> each.rate).sum();
         long nodes = cluster.nodes.values().stream().filter(Node::answers).count();
         return cluster.mayMerge
                 && shard.pattern == ModelCluster.Pattern.EVEN
                 && shard.rate > 1000
-                && shard.rate + 1 >= Math.min(total / 2, 2 * total / nodes);
+                && shard.rate + slack >= Math.min(total / 2, 2 * total / nodes);
     }
 
     private double ledRate(Node node) {
@@ -192,13 +198,13 @@ final class Limits {
             if (shard.bytes() > splitBytes && isWhole) {
                 requireObstacle(Rule.SIZE, shard);
             }
-            if (isHot(shard) && isWhole) {
+            if (isHot(shard, -TOTAL_ROUNDING) && isWhole) {
                 requireObstacle(Rule.LOAD, shard);
             }
             Shard next = shard.next;
             if (cluster.mayMerge
                     && next != null
-                    && isSmallAndIdle(shard, next)
+                    && isSmallAndIdle(shard, next, -ROUNDING)
                     && voters.stream().allMatch(Node::isUsable)
                     && next.voters.stream().allMatch(Node::isUsable)) {
                 requireObstacle(Rule.MERGE, shard);
