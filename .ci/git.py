@@ -23,6 +23,10 @@ def times(*patterns: str) -> set[tuple[str, int]]:
     return {(file, os.stat(file).st_mtime_ns) for file in all_files(*patterns) if os.path.exists(file)}
 
 
+def seconds_of(commit: str) -> int:
+    return int(ask("show", "--no-patch", "--format=%ct", commit))
+
+
 def changed_since(commit: str) -> list[str] | None:
     """Returns the files that differ from a commit, also uncommitted ones. Returns None if the clone lacks it."""
     if subprocess.run(["git", "cat-file", "-e", f"{commit}^{{commit}}"], capture_output=True).returncode != 0:

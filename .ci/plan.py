@@ -1,13 +1,15 @@
 """Decides which suites a run has, and which of them share a start of Maven."""
 
 import collections
-import hashlib
 
 from records import Records
 from suites import Suite, Suites
 
 # The time of an ordinary run.
 RUN_MINUTES = 20
+
+# The most time that all suites of the gate may take.
+GATE_MINUTES = 120
 
 # The most time that suites with one start of Maven take. An interruption loses all of them.
 BATCH_MINUTES = 6
@@ -45,24 +47,26 @@ def fill(suites: Suites, plan: list[Suite], candidates: list[Suite], limit: floa
     return plan
 
 
-def ordinary(suites: Suites, records: Records, commit: str, limit: float = RUN_MINUTES) -> list[Suite]:
+def ordinary(suites: Suites, records: Records, limit: float = RUN_MINUTES) -> list[Suite]:
     """Returns the suites of every run, and as many others as fit."""
     def due(when: str) -> list[Suite]:
         return [suite for suite in suites.values()
                 if suite.when == when and not (suite.only_paths and records.is_current(suite))]
 
-    def rank(suite: Suite) -> tuple[bool, bool, bytes]:
-        return (not records.paths_changed(suite), records.is_current(suite),
-                hashlib.sha256(f"{commit} {suite.name}".encode()).digest())
+    def rank(suite: Suite) -> tuple[bool, bool, int]:
+        return not records.paths_changed(suite), records.is_current(suite), records.seconds(suite)
 
     return fill(suites, with_needs(suites, due("always")), sorted(due("chosen"), key=rank), limit)
 
 
-def release_check(suites: Suites, records: Records) -> list[Suite]:
-    """Returns the suites that have not passed on the present sources, unless another of them contains them."""
-    stale = [suite for suite in suites.values() if suite.when != "needed" and not records.is_current(suite)]
-    contained = {name for suite in stale for name in suite.contains.split()}
-    return with_needs(suites, [suite for suite in stale if suite.name not in contained])
+def gate(suites: Suites, records: Records) -> list[Suite]:
+    """Returns the suites of the gate that have not passed on this commit."""
+    return [suite for suite in suites.values() if suite.is_in_gate() and not records.counts_for_release(suite)]
+
+
+def hunt(suites: Suites, records: Records) -> list[Suite]:
+    """Returns the long suites that have not passed since the last new feature, or the last change of their paths."""
+    return [suite for suite in suites.values() if suite.when == "hunt" and records.paths_changed(suite)]
 
 
 def batch(first: Suite, later: list[Suite], limit: float) -> list[Suite]:

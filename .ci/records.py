@@ -4,6 +4,7 @@ import hashlib
 import os
 import pathlib
 import threading
+from collections.abc import Callable
 
 import git
 from suites import Suite
@@ -24,6 +25,10 @@ def changed_since(commit: str) -> list[str] | None:
     return None if files is None else [file for file in files if not file.startswith(FILE)]
 
 
+def is_document(file: str) -> bool:
+    return file.endswith(".md") or file.startswith("docs/")
+
+
 def read() -> dict[str, list[str]]:
     """Returns the commit and the checksum of each suite. The marks of a merge conflict are passed over."""
     text = pathlib.Path(FILE).read_text(errors="replace") if os.path.exists(FILE) else ""
@@ -35,7 +40,8 @@ class Records:
     """The records of the clone in the working directory, as they are at the start of a run."""
 
     def __init__(self) -> None:
-        self.head = git.ask("rev-parse", "HEAD")
+        # Commits of records do not count, so all parts of a long check name the same commit.
+        self.head = git.ask("log", "-1", "--format=%H", "--", ".", f":!{FILE}")
         self.lines = read()
         self.changes = {self.head: changed_since(self.head)}
         self.times = git.times()
@@ -50,27 +56,42 @@ class Records:
             self.changes[commit] = changed_since(commit)
         return None if self.changes[commit] is None else commit
 
-    def paths_changed(self, suite: Suite) -> bool:
+    def has_passed(self, suite: Suite, matters: Callable[[str], bool]) -> bool:
+        """Returns whether the suite has passed, and no file that matters has changed since."""
         commit = self.commit(suite)
-        return commit is None or any(map(suite.concerns, self.changes[commit] or []))
+        return commit is not None and not any(map(matters, self.changes[commit] or []))
+
+    def paths_changed(self, suite: Suite) -> bool:
+        return not self.has_passed(suite, suite.concerns)
 
     def is_current(self, suite: Suite) -> bool:
-        """Returns whether the suite has passed on the present sources."""
+        """Returns whether the suite has passed since the last change of a file on which it depends."""
+        return self.has_passed(suite, suite.depends_on)
+
+    def counts_for_release(self, suite: Suite) -> bool:
+        """Returns whether the suite has passed on this commit, apart from documents that it does not read."""
+        return self.has_passed(suite, lambda file: suite.concerns(file) or not is_document(file))
+
+    def seconds(self, suite: Suite) -> int:
+        """Returns the time of the commit at which the suite last passed, or 0."""
         commit = self.commit(suite)
-        return commit is not None and not any(map(suite.depends_on, self.changes[commit] or []))
+        return git.seconds_of(commit) if commit else 0
+
+    def uncommitted(self) -> list[str]:
+        return self.changes[self.head] or []
 
     def write(self, suite: Suite) -> str | None:
         """Notes that a suite has passed. If it may have run on an uncommitted file, returns that file instead."""
         touched = {file for file, _ in self.times ^ git.times() if not file.startswith(FILE)}
-        for file in [*(self.changes[self.head] or []), *sorted(touched)]:
+        for file in [*self.uncommitted(), *sorted(touched)]:
             if suite.depends_on(file):
                 return file
         self.replace(suite, [self.head, checksum(suite, self.head)])
         return None
 
     def remove(self, suite: Suite) -> None:
-        """Notes that a suite has failed: an earlier pass on the same sources no longer counts."""
-        if self.is_current(suite):
+        """Notes that a suite has failed: an earlier pass must not keep it from running again."""
+        if suite.when == "hunt" or self.is_current(suite):
             self.replace(suite, [])
 
     def replace(self, suite: Suite, words: list[str]) -> None:

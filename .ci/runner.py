@@ -10,7 +10,6 @@ import hashlib
 import math
 import os
 import pathlib
-import re
 import shlex
 import signal
 import subprocess
@@ -21,22 +20,13 @@ import textwrap
 import git
 import plan
 import records
+import seeds
 import suites
 import tools
 from runs import FAILED, NOT_RUN, PASSED, Run, say
 from suites import Suite, Suites
 
-HASH_DIGITS = 7
 INCOMPLETE = 3
-
-
-def product_hash() -> str:
-    """Returns a hash of the committed sources of the program.
-
-    Some suites divide their cases by the hash. So all parts of a release check need the same one, also after commits
-    of documents or records."""
-    sources = [f"{module}/src/main" for module in suites.with_dependencies("cli") - {"testkit"}]
-    return hashlib.sha256(git.ask("ls-tree", "HEAD", "--", *sources).encode()).hexdigest()[:HASH_DIGITS]
 
 
 def source_state() -> str:
@@ -49,21 +39,25 @@ def arguments(known: Suites) -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog=".ci/run", description=__doc__, epilog=textwrap.fill(
         f"suites: {', '.join(known)}", 120, break_on_hyphens=False), formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="SUITE", help="run only these")
-    parser.add_argument("--all", action="store_true", help="run each suite that has not passed on the present sources")
+    parser.add_argument("--release", action="store_true",
+                        help="run the suites of the gate that have not passed on this commit, with fixed seeds")
+    parser.add_argument("--hunt", action="store_true",
+                        help="run the long suites that are due, or the named suites, with fresh seeds")
+    parser.add_argument("--all", action="store_true", help="the same as --release --hunt")
     parser.add_argument("--minutes", type=float, default=math.inf, metavar="N",
                         help="start no suite that is expected to end after N minutes")
     parser.add_argument("--plan", action="store_true", help="only print what would run")
-    parser.add_argument("--hash", help="take the seeds and the order from this hash, and record no pass.\n"
-                                       "Default: a hash of the program's committed sources")
+    parser.add_argument("--sample", type=int, metavar="N", help="repeat the seeds of the hunt that has printed N")
     options = parser.parse_args()
+    options.release, options.hunt = options.release or options.all, options.hunt or options.all
     if unknown := [name for name in options.names if name not in known]:
         parser.error(f"there is no suite {unknown[0]}. The suites are {', '.join(known)}")
-    if options.names and options.all:
-        parser.error("give either names or --all")
+    if options.names and options.release:
+        parser.error("--release and --all take no names. Give the names alone, or with --hunt")
     if not options.minutes > 0:
         parser.error("--minutes needs a number above 0")
-    if options.hash and not re.fullmatch(f"[0-9a-f]{{{HASH_DIGITS},}}", options.hash):
-        parser.error(f"--hash needs at least {HASH_DIGITS} hexadecimal digits")
+    if options.sample is not None and not (options.hunt and seeds.FIXED < options.sample <= seeds.SAMPLE_MAX):
+        parser.error(f"--sample needs --hunt, and a number from {seeds.FIXED + 1} to {seeds.SAMPLE_MAX}")
     return options
 
 
@@ -71,9 +65,20 @@ def names(some: list[Suite]) -> str:
     return " ".join(suite.name for suite in some) or "none"
 
 
+def choose(known: Suites, passes: records.Records, options: argparse.Namespace) -> tuple[list[Suite], seeds.Seeds]:
+    """Returns the suites that the options ask for, and their seeds."""
+    named = [known[name] for name in options.names]
+    if not (options.release or options.hunt):
+        return named or plan.ordinary(known, passes, min(options.minutes, plan.RUN_MINUTES)), seeds.Seeds()
+    gate = plan.gate(known, passes) if options.release else []
+    if not (hunted := options.hunt and (named or plan.hunt(known, passes))):
+        return gate, seeds.Seeds()
+    continues = not named or seeds.HUNT_FILE.exists() and set(named) <= set(plan.hunt(known, passes))
+    return gate + hunted, seeds.Seeds(hunted, options.sample or (seeds.of_open_hunt() if continues else seeds.draw()))
+
+
 def say_left_out(known: Suites, planned: list[Suite], passes: records.Records) -> None:
-    covered = {name for suite in planned for name in [suite.name, *suite.contains.split()]}
-    others = [suite for suite in known.values() if suite.name not in covered and suite.when != "needed"]
+    others = [suite for suite in known.values() if suite not in planned and suite.is_in_gate()]
     stale = [suite for suite in others if not passes.is_current(suite)]
     say(f"passed, and not concerned by later changes: {names(list(filter(passes.is_current, others)))}")
     say(f"left out, with changed paths or without a record: {names(list(filter(passes.paths_changed, stale)))}")
@@ -90,13 +95,14 @@ def prepare(planned: list[Suite]) -> None:
     os.environ.update(JAVA_HOME=subprocess.check_output(["./varve", "--find-jdk"], text=True).strip(), CI="true")
 
 
-def conclude(run: Run, wanted: list[Suite], known: Suites, commit: str) -> int:
+def conclude(run: Run, wanted: list[Suite], known: Suites) -> int:
     """Prints what has come of a run, and returns the exit code."""
     passed, failed = run.with_verdict(PASSED), run.with_verdict(FAILED)
     left = [suite for suite in wanted if run.verdicts.get(suite.name, NOT_RUN) == NOT_RUN and suite.when != "needed"]
     run.print_table()
     if failed:
-        say(f"repeat the failed suites with: .ci/run --hash {commit} {' '.join(failed)}")
+        for name in failed:
+            say(f"repeat {name} with: {run.seeds.repetition(known[name])}")
     elif left:
         say(f"{'interrupted' if run.interrupted else 'the time is up'}. Suites that are left, for about"
             f" {plan.minutes(plan.with_needs(known, left)):.1f} minutes: {names(left)}")
@@ -118,25 +124,26 @@ def main() -> int:
     os.environ.update(SOURCES=source_state(), RELEASES=str(cache / "varve/releases"))
     known = suites.read()
     options = arguments(known)
-    commit = (options.hash or product_hash())[:HASH_DIGITS]
-    sample = int(commit, 16)  # See the class Seeds.
     passes = records.Records()
-    records_passes = commit == product_hash()
-    if options.all:
-        wanted = plan.release_check(known, passes)
-    elif options.names:
-        wanted = plan.with_needs(known, [known[name] for name in options.names])
-    else:
-        wanted = plan.ordinary(known, passes, commit, min(options.minutes, plan.RUN_MINUTES))
+    wanted, chosen_seeds = choose(known, passes, options)
     planned = plan.fill(known, [], [suite for suite in wanted if suite.when != "needed" or suite.name in options.names],
                         options.minutes)
+    limit, required = options.minutes, []
+    if is_ordinary := not (options.names or options.release or options.hunt):
+        # On a slower machine, the run leaves out chosen suites instead of taking longer.
+        wanted = plan.with_needs(known, [suite for suite in wanted if suite.when == "always"])
+        limit, required = min(limit, plan.RUN_MINUTES), wanted if limit == math.inf else []
 
     say(f"suites, for about {plan.minutes(planned):.0f} minutes: {names(planned)}")
-    if not options.names:
+    if is_ordinary:
         say_left_out(known, planned, passes)
-    say(f"seeds and offsets: -Dvarve.sample={sample}. Repeat a suite with: .ci/run --hash {commit} SUITE")
+    for sample in sorted({chosen_seeds.of(suite) for suite in planned if suite.when != "needed"}):
+        say(f"{'fixed' if sample == seeds.FIXED else 'fresh'} seeds and offsets: -Dvarve.sample={sample}")
     if options.plan:
         return 0
+    if options.release and (files := passes.uncommitted()):
+        say(f"the gate checks a commit, but {files[0]} is not committed. Commit or remove the change.")
+        return INCOMPLETE
 
     os.makedirs("target/ci", exist_ok=True)
     with open("target/ci/lock", "w") as lock, tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as scratch:
@@ -149,12 +156,13 @@ def main() -> int:
         os.environ["SCRATCH"] = scratch
         conda = tools.Conda(planned, pathlib.Path(scratch))
         try:
-            run = Run(known, planned, passes, conda, sample, keep_going=options.all or bool(options.names),
-                      records_passes=records_passes, limit=options.minutes)
+            run = Run(known, planned, passes, conda, chosen_seeds, not is_ordinary, limit, required)
             run.run_all()
         finally:
             conda.stop()
-    return conclude(run, wanted, known, commit)
+    if options.hunt and not plan.hunt(known, records.Records()):
+        seeds.end_hunt()
+    return conclude(run, wanted, known)
 
 
 if __name__ == "__main__":

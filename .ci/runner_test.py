@@ -1,5 +1,6 @@
 """Tests the choice of suites, their records, the verdicts of a run, and the file .ci/suites."""
 
+import argparse
 import contextlib
 import io
 import math
@@ -16,12 +17,12 @@ import plan
 import records
 import runner
 import runs
+import seeds
 import suites
 import surefire
 import tools
 from suites import Suite
 
-COMMITS = [f"{number * 2_654_435_761 % 16 ** 7:07x}" for number in range(1, 201)]
 CLASSES = {"a.OneTest": "a", "a.TwoTest": "a", "a.b.ThreeTest": "a", "c.FourTest": "c"}
 SUITES = suites.parse("""
     [build]
@@ -59,9 +60,12 @@ SUITES = suites.parse("""
     paths = scenarios
     only-paths = yes
     [long]
-    when = all
+    when = hunt
     minutes = 1
-    contains = upgrade
+    paths = long
+    [older-upgrade]
+    when = release
+    minutes = 1
     """, CLASSES)
 
 
@@ -70,6 +74,13 @@ class Changed:
 
     def __init__(self, *files):
         self.files = files
+        self.passed = {}
+
+    def seconds(self, suite):
+        return self.passed.get(suite.name, 0)
+
+    def counts_for_release(self, suite):
+        return not self.files
 
     def paths_changed(self, suite):
         return any(map(suite.concerns, self.files))
@@ -82,8 +93,12 @@ def names(planned):
     return [suite.name for suite in planned]
 
 
-def chosen(commit, *changed_files):
-    return set(names(plan.ordinary(SUITES, Changed(*changed_files), commit)))
+def by_name(some):
+    return {suite.name: suite for suite in some}
+
+
+def chosen(*changed_files):
+    return set(names(plan.ordinary(SUITES, Changed(*changed_files))))
 
 
 class ChoiceTest(unittest.TestCase):
@@ -99,41 +114,41 @@ class ChoiceTest(unittest.TestCase):
                 suites.parse(f"[s]\nminutes = 1\n{key} = a.GoneTest", CLASSES)
 
     def test_a_mistake_names_its_suite(self):
-        for text in ["minutes = 1\nwen = always", "minutes = soon", "when = all"]:
+        for text in ["minutes = 1\nwen = always", "minutes = soon", "when = hunt"]:
             with self.assertRaisesRegex(ValueError, "the suite s "):
                 suites.parse(f"[s]\n{text}", CLASSES)
 
     def test_changed_suites_come_first(self):
-        for commit in COMMITS:
-            self.assertEqual(chosen(commit, "a/X.java", "s/format/Y.java"), {"build", "base", "inner", "rest"})
-            self.assertIn("named", chosen(commit, "m/src/test/java/dev/varve/a/OneTest.java"))
+        self.assertEqual(chosen("a/X.java", "s/format/Y.java"), {"build", "base", "inner", "rest"})
+        self.assertIn("named", chosen("m/src/test/java/dev/varve/a/OneTest.java"))
 
     def test_a_directory_is_no_prefix_of_a_name(self):
         self.assertFalse(SUITES["inner"].concerns("ab/X.java"))
 
     def test_the_minutes_include_what_a_suite_needs(self):
-        for commit in COMMITS:
-            self.assertEqual(chosen(commit, "upgrade"), {"base", "old", "upgrade"})
+        self.assertEqual(chosen("upgrade"), {"base", "old", "upgrade"})
 
-    def test_the_hash_gives_each_suite_its_turn(self):
-        self.assertEqual(set().union(*map(chosen, COMMITS)), set(SUITES) - {"launcher", "scenarios", "long"})
-        self.assertIn("scenarios", chosen(COMMITS[0], "scenarios/queue.py"))
+    def test_the_oldest_pass_comes_first_so_each_suite_gets_its_turn(self):
+        passes = Changed()
+        for second in range(1, 4):
+            passes.passed |= dict.fromkeys(names(plan.ordinary(SUITES, passes)), second)
+        self.assertEqual(set(passes.passed), set(SUITES) - {"launcher", "scenarios", "long", "older-upgrade"})
+        self.assertIn("scenarios", chosen("scenarios/queue.py"))
 
     def test_a_suite_of_every_run_takes_the_time_of_chosen_ones(self):
-        self.assertEqual(chosen(COMMITS[0], "launcher", "a/X.java"), {"base", "launcher"})
+        self.assertEqual(chosen("launcher", "a/X.java"), {"base", "launcher"})
 
     def test_lanes_run_at_the_same_time(self):
         lanes = [Suite("s", minutes, lane=lane) for minutes, lane in [(1, ""), (2, "a"), (2, "a"), (3, "b")]]
         self.assertEqual(plan.minutes(lanes), 5)
 
-    def test_the_release_check_leaves_out_what_has_passed_or_is_contained(self):
-        self.assertEqual(names(plan.release_check(SUITES, Changed())), [])
-        self.assertEqual(names(plan.release_check(SUITES, Changed("x"))),
-                         ["build", "base", "inner", "rest", "named", "long"])
+    def test_the_gate_has_all_but_the_long_suites_until_they_have_passed(self):
+        self.assertEqual(names(plan.gate(SUITES, Changed())), [])
+        self.assertEqual(set(SUITES) - set(names(plan.gate(SUITES, Changed("x")))), {"build", "old", "long"})
 
-    def test_the_release_check_has_a_contained_suite_that_failed_after_its_container(self):
-        failed = unittest.mock.Mock(is_current=lambda suite: suite.name != "upgrade")
-        self.assertEqual(names(plan.release_check(SUITES, failed)), ["old", "upgrade"])
+    def test_the_hunt_has_the_long_suites_whose_own_paths_have_changed(self):
+        self.assertEqual(names(plan.hunt(SUITES, Changed("a/X.java"))), [])
+        self.assertEqual(names(plan.hunt(SUITES, Changed("long/X.java"))), ["long"])
 
     def test_a_limit_passes_over_long_suites_and_counts_the_build(self):
         wanted = [SUITES[name] for name in ["base", "inner", "rest", "long"]]
@@ -243,22 +258,57 @@ class RecordsTest(InClone):
         records.Records().replace(self.SOME[0], ["1" * 40, records.checksum(self.SOME[0], "1" * 40)])
         self.assertFalse(records.Records().is_current(self.SOME[0]))
 
-    def test_only_a_change_of_the_program_changes_the_seeds(self):
-        before = runner.product_hash()
-        self.commit("README.md", records.FILE, "a/src/test/java/dev/varve/a/OneTest.java")
-        self.assertEqual(runner.product_hash(), before)
+    def test_the_gate_counts_only_passes_on_this_commit_apart_from_documents(self):
+        for file, due in {
+            ".ci/verified": "",
+            "docs/chart.svg": "everything",
+            "docs/a.md": "a everything",
+            "c/src/main/C.java": "a c script everything chart",
+            "a/src/test/java/dev/varve/a/TwoTest.java": "a c script everything chart",
+        }.items():
+            self.pass_all()
+            self.commit(file)
+            self.assertEqual(names(plan.gate(by_name(self.SOME), records.Records())), due.split(), file)
+
+    def test_all_parts_of_a_check_name_the_same_commit(self):
+        checked = git.ask("rev-parse", "HEAD")
+        for suite in self.SOME:
+            records.Records().write(suite)
+            self.commit()
+        self.assertEqual({commit for commit, _ in records.read().values()}, {checked})
+
+    def test_a_new_feature_makes_the_long_suites_due(self):
+        def some(feature):
+            return [Suite(when, 1, when, last_feature=feature) for when in ["hunt", "chosen"]]
+
+        for suite in some("merges"):
+            records.Records().write(suite)
         self.commit("a/src/main/A.java")
-        self.assertNotEqual(runner.product_hash(), before)
-        git.ask("checkout", "--quiet", "HEAD~", "--", "a/src/main")
-        self.commit()
-        self.assertEqual(runner.product_hash(), before)
+        self.assertEqual(list(map(records.Records().paths_changed, some("merges"))), [False, False])
+        self.assertEqual(list(map(records.Records().paths_changed, some("zones"))), [True, False])
+
+    def test_the_gate_has_fixed_seeds_and_a_hunt_keeps_its_fresh_ones_until_it_ends(self):
+        def samples(*named, hunt=True, sample=None):
+            options = argparse.Namespace(names=named, release=not named, hunt=hunt, sample=sample)
+            chosen_seeds = runner.choose(SUITES, records.Records(), options)[1]
+            return [chosen_seeds.of(SUITES[name]) for name in ["inner", "long"]]
+
+        self.enterContext(unittest.mock.patch.object(seeds, "draw", side_effect=range(11, 20)))
+        self.assertEqual(samples(), [seeds.FIXED, 11])
+        self.commit("a/src/main/A.java")
+        self.assertEqual([samples(), samples("long")], [[seeds.FIXED, 11]] * 2)
+        self.assertEqual(samples("inner", "long"), [12, 12])
+        self.assertEqual(samples("inner", "long", hunt=False), [seeds.FIXED] * 2)
+        self.assertEqual(samples("inner", "long", sample=5), [5, 5])
+        seeds.end_hunt()
+        self.assertEqual(samples(), [seeds.FIXED, 13])
 
 
 class VerdictTest(InClone):
 
-    def run_suites(self, planned, keep_going=True, **options):
-        run = runs.Run({suite.name: suite for suite in planned}, planned, records.Records(),
-                       tools.Conda([], self.root), 1, keep_going, **options)
+    def run_suites(self, planned, keep_going=True, hunted=(), **options):
+        run = runs.Run(by_name(planned), planned, records.Records(), tools.Conda([], self.root),
+                       seeds.Seeds(hunted, 7), keep_going, **options)
         run.run_all()
         return list(run.verdicts.values())
 
@@ -282,13 +332,27 @@ class VerdictTest(InClone):
                 Suite("second", 1, command="mkdir target 2>&- || exit 0; kill -INT $PPID; sleep 600"),
                 Suite("third", 1, command="true")]
         self.assertEqual(self.run_suites(some), ["passed", "not run", "not run"])
-        rest = plan.release_check({suite.name: suite for suite in some}, records.Records())
+        rest = plan.gate(by_name(some), records.Records())
         self.assertEqual(names(rest), ["second", "third"])
         self.assertEqual(self.run_suites(rest), ["passed", "passed"])
 
     def test_no_suite_starts_that_would_end_too_late(self):
         some = [Suite("long", 2000, command="true"), Suite("short", 1, command="true")]
         self.assertEqual(self.run_suites(some, limit=1000), ["not run", "passed"])
+
+    def test_required_suites_always_run_and_keep_their_time_free(self):
+        some = [Suite("short", 1, command="true"), Suite("long", 2000, command="true")]
+        self.assertEqual(self.run_suites(some, limit=1000, required=some[1:]), ["not run", "passed"])
+
+    def test_only_fixed_seeds_count_for_the_gate_and_only_fresh_ones_for_the_hunt(self):
+        some = [Suite("gate", 1, command="((SAMPLE != 7))"), Suite("long", 1, "hunt", command="[[ ! -e target ]]")]
+        self.assertEqual(self.run_suites(some), ["passed", "passed"])
+        self.assertEqual(set(records.read()), {"gate"})
+        self.assertEqual(self.run_suites(some, hunted=some), ["FAILED", "passed"])
+        self.assertEqual(set(records.read()), {"gate", "long"})
+        self.commit("a/src/main/A.java", "target/fault")
+        self.assertEqual(self.run_suites(some, hunted=some), ["FAILED", "FAILED"])
+        self.assertEqual(set(records.read()), {"gate"})
 
     def test_a_failure_takes_back_an_earlier_pass(self):
         once = [Suite("once", 1, command="mkdir target 2>&-")]
@@ -339,7 +403,8 @@ class SuitesFileTest(unittest.TestCase):
         earlier = set()
         for suite in self.suites.values():
             with self.subTest(suite.name):
-                self.assertIn(suite.when, ["always", "chosen", "all", "needed"])
+                self.assertIn(suite.when, ["always", "chosen", "release", "hunt", "needed"])
+                self.assertTrue(suite.paths or suite.when not in ["chosen", "hunt"], "it needs paths")
                 self.assertIn(suite.only_paths, ["", "yes"])
                 self.assertEqual(sum(map(bool, [suite.tests, suite.maven, suite.command])), 1)
                 self.assertEqual(bool(suite.result), suite.when == "needed")
@@ -373,8 +438,14 @@ class SuitesFileTest(unittest.TestCase):
         for suite in self.suites.values():
             if suite.when == "chosen":
                 wanted = unittest.mock.Mock(paths_changed=lambda other: other is suite,
-                                            is_current=lambda other: other is not suite)
-                self.assertIn(suite.name, names(plan.ordinary(self.suites, wanted, COMMITS[0])), "set `when = all`")
+                                            is_current=lambda other: other is not suite, seconds=lambda other: 0)
+                self.assertIn(suite.name, names(plan.ordinary(self.suites, wanted)), "set `when = release`")
+
+    def test_the_gate_has_all_upgrades_and_fits_its_time(self):
+        gate = plan.with_needs(self.suites, plan.gate(self.suites, Changed("x")))
+        self.assertLessEqual({name for name in self.suites if name.startswith("upgrade")}, set(names(gate)))
+        with unittest.mock.patch.object(Suite, "has_result", return_value=False):
+            self.assertLessEqual(plan.minutes(gate), plan.GATE_MINUTES, "move a suite to the hunt")
 
     def test_the_readme_has_the_test_command(self):
         command = re.search(r"TEST_COMMAND='(.*)'", (suites.ROOT / ".ci/run").read_text())[1]

@@ -10,13 +10,14 @@ import re
 import shlex
 import shutil
 import time
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 import plan
 import processes
 import surefire
 from processes import Times
 from records import Records
+from seeds import Seeds
 from suites import ROOT, Suite, Suites
 from tools import Conda
 
@@ -49,12 +50,12 @@ def result_lock(suite: Suite) -> Iterator[None]:
 
 
 class Run:
-    """`sample` shifts the seeds of the tests. No suite starts that would end after `limit` minutes."""
+    """No suite starts that would end after `limit` minutes, unless it is `required`."""
 
-    def __init__(self, suites: Suites, planned: list[Suite], records: Records, conda: Conda, sample: int,
-                 keep_going: bool, records_passes: bool = True, limit: float = math.inf) -> None:
-        self.suites, self.planned, self.records, self.conda, self.sample = suites, planned, records, conda, sample
-        self.keep_going, self.records_passes, self.limit = keep_going, records_passes, limit
+    def __init__(self, suites: Suites, planned: list[Suite], records: Records, conda: Conda, seeds: Seeds,
+                 keep_going: bool, limit: float = math.inf, required: Collection[Suite] = ()) -> None:
+        self.suites, self.planned, self.records, self.conda, self.seeds = suites, planned, records, conda, seeds
+        self.keep_going, self.limit, self.required = keep_going, limit, required
         self.expected = {suite.name: plan.expected(suite, planned) for suite in planned}
         self.expected_in_all = plan.minutes(planned)
         self.verdicts = {suite.name: NOT_RUN for suite in planned}
@@ -84,10 +85,19 @@ class Run:
             with result_lock(suite):
                 if suite.has_result():
                     self.verdicts[suite.name] = PASSED
-                elif suite.minutes <= (left := self.limit - minutes_so_far()):
-                    batch = plan.batch(suite, list(filter(self.is_ready, waiting)), left)
+                elif suite.minutes <= (left := self.minutes_left(suite, waiting)):
+                    batch = plan.batch(suite, [other for other in waiting if self.may_join(suite, other)], left)
                     waiting = [other for other in waiting if other not in batch]
                     self.run_batch(batch)
+
+    def minutes_left(self, suite: Suite, waiting: list[Suite]) -> float:
+        """Returns the time that a suite may take, so that the required ones still end within the limit."""
+        reserved = sum(self.expected[other.name] for other in waiting if other in self.required)
+        return math.inf if suite in self.required else self.limit - minutes_so_far() - reserved
+
+    def may_join(self, first: Suite, other: Suite) -> bool:
+        return (self.is_ready(other) and self.seeds.of(other) == self.seeds.of(first)
+                and (other in self.required) == (first in self.required))
 
     def is_ready(self, suite: Suite) -> bool:
         return all(self.verdicts[name] == PASSED for name in suite.needed())
@@ -122,12 +132,14 @@ class Run:
         if first.command:
             return ["bash", "-euo", "pipefail", "-c", first.command]
         command = shlex.split(os.path.expandvars(first.maven)) if first.maven else surefire.command(batch)
-        command += ["-B", "-ntp", f"-Dvarve.sample={self.sample}", *shlex.split(os.path.expandvars(first.options))]
+        command += ["-B", "-ntp", f"-Dvarve.sample={self.seeds.of(first)}"]
+        command += shlex.split(os.path.expandvars(first.options))
         say(re.sub(r"(-Dtest=[^, ]*),\S*", r"\1,...", " ".join(command)))
         return command
 
     def environment(self, suite: Suite) -> dict[str, str]:
-        environment = os.environ | {"SAMPLE": str(self.sample), "LAST_PASSED": self.records.commit(suite) or ""}
+        environment = os.environ | {"SAMPLE": str(self.seeds.of(suite)),
+                                    "LAST_PASSED": self.records.commit(suite) or ""}
         environment.pop("VARVE", None)  # A program from elsewhere says nothing about these sources.
         if "distribution" in suite.needed():
             environment["VARVE"] = str(PROGRAM)
@@ -152,11 +164,14 @@ class Run:
         self.verdicts[suite.name] = FAILED if objection else PASSED
         say(f"{suite.name}: {self.verdicts[suite.name]}" + (f": {objection}" if objection else ""))
         for each in self.with_contained(suite):
-            if objection:
+            if each.result:
+                if not objection:
+                    each.result_file().touch()
+            elif not self.seeds.count_for(each):
+                say(f"the record of {each.name} changes only {'without' if each.is_in_gate() else 'with'} --hunt")
+            elif objection:
                 self.records.remove(each)
-            elif each.result:
-                each.result_file().touch()
-            elif self.records_passes and (file := self.records.write(each)):
+            elif file := self.records.write(each):
                 say(f"the pass of {each.name} is not recorded, because {file} is uncommitted or was touched")
 
     def with_verdict(self, verdict: str) -> list[str]:

@@ -27,6 +27,7 @@ class Suite:
     when: str = "chosen"
     paths: str = ""
     only_paths: str = ""
+    last_feature: str = ""
     needs: str = ""
     contains: str = ""
     result: str = ""
@@ -45,13 +46,17 @@ class Suite:
         modules = set(self.tests.values())
         return self.needs.split() + ["build"] * bool(modules) + ["bench"] * ("bench" in modules)
 
+    def is_in_gate(self) -> bool:
+        return self.when in ["always", "chosen", "release"]
+
     def classes(self) -> set[str]:
         return {name.partition("#")[0] for name in self.tests}
 
     def definition(self) -> str:
         """Returns all that decides what the suite checks."""
         return repr([self.name, sorted(self.tests), self.sizes.split() if self.tests else [],
-                     *(text.split() for text in [self.options, self.conda, self.maven, self.command])])
+                     *(text.split() for text in [self.options, self.conda, self.maven, self.command]),
+                     *[self.last_feature] * (self.when == "hunt")])
 
     def result_file(self) -> pathlib.Path:
         return ROOT / os.path.expandvars(self.result)

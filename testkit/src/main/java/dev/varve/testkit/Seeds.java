@@ -9,8 +9,8 @@ import java.util.stream.LongStream;
  * The seeds of a random test. By default a test runs a few fixed seeds, so that builds are repeatable.
  * {@code -Dvarve.seeds=N} runs N new seeds, and {@code -Dvarve.seed=S} runs only this one.
  *
- * <p>{@code -Dvarve.sample=N} shifts all seeds and {@linkplain #offset offsets} by N. CI derives this number from the
- * sources of the program, so each change of them tries other cases.
+ * <p>{@code -Dvarve.sample=N} shifts all seeds and {@linkplain #offset offsets} by N. CI has a fixed number for its
+ * gate, and draws one for each hunt.
  *
  * <p>{@link #count} and {@link #stride} give a long test two sizes. The full size runs if the property
  * {@code varve.proofs} is true. Maven sets it for {@code -Pproofs} and {@code -Dtest}.
