@@ -531,6 +531,9 @@
             </environmentVariables>
             <systemPropertyVariables>
               <varve.proofs>${varve.proofs}</varve.proofs>
+              <!-- The test kit adds stalls and elections to the failures of cluster tests. -->
+              <junit.jupiter.extensions.autodetection.enabled>true</junit.jupiter.extensions.autodetection.enabled>
+              <junit.jupiter.extensions.autodetection.include>dev.varve.*</junit.jupiter.extensions.autodetection.include>
             </systemPropertyVariables>
           </configuration>
         </plugin>

@@ -69,6 +69,9 @@ final class Coordinator {
     /** It never starts again, since a term may have several epochs. */
     private long lastNumber;
 
+    /** The attempts up to this number belong to epochs that have ended. */
+    private long endedNumber;
+
     Coordinator(ShardLeader leader) {
         this.leader = leader;
         this.steps = leader.steps;
@@ -102,11 +105,14 @@ final class Coordinator {
     }
 
     void aborted(AttemptId attempt) {
+        assert !decisions.containsKey(attempt) : leader.broken("a committed attempt is aborted", attempt);
         undecided.remove(attempt);
     }
 
     /** Called when a decision is committed. After the end of its epoch, the next leader finds the row instead. */
     void committed(AttemptId attempt, List<Integer> participants, long revision) {
+        assert undecided.contains(attempt) || attempt.number() <= endedNumber
+                : leader.broken("an aborted attempt is committed", attempt);
         if (undecided.remove(attempt) && !participants.isEmpty()) {
             Decision decision = new Decision(attempt, participants, revision);
             decisions.put(attempt, decision);
@@ -189,6 +195,7 @@ final class Coordinator {
     void suspend(StoreException reason) {
         List.copyOf(writes).forEach(write -> write.suspend(reason));
         writes.clear();
+        endedNumber = lastNumber;
         undecided.clear();
         decisions.clear();
     }

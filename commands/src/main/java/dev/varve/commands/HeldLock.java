@@ -92,6 +92,9 @@ final class HeldLock implements Role {
 
     long askedNanos;
 
+    /** True once the log has refused the prepared row or committed the finish, or the leader's epoch has ended. */
+    boolean mayEnd;
+
     HeldLock(
             Participant participant,
             AttemptId attempt,

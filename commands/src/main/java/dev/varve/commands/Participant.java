@@ -314,6 +314,7 @@ final class Participant {
         lock.askedNanos = lock.sinceNanos;
         prepared.add(lock);
         if (lock.retired != null) {
+            assert freeze == null : leader.broken("a second merge freezes the source", lock.attempt);
             freeze = lock;
             steps.dropSlowRuns(); // Those without keys have not waited for the lock.
         }
@@ -341,6 +342,7 @@ final class Participant {
             lock.revision = write.revision;
             finishIfDecided(lock);
         } else if (!failure.outcomeUnknown()) {
+            lock.mayEnd = true;
             end(lock);
         }
     }
@@ -385,6 +387,8 @@ final class Participant {
             return;
         }
         boolean commits = lock.outcome != ShardRequest.Finish.ABORTED;
+        assert !commits || lock.outcome > lock.revision
+                : leader.broken("a decision is not later than its prepare", lock.attempt);
         SystemRows finish = frames -> {
             if (commits) {
                 lock.slice.addTo(CommitRevision.add(frames, lock.outcome));
@@ -413,6 +417,7 @@ final class Participant {
         StoreException failure = write.failure;
         if (lock.state != State.ENDED && failure == null) {
             leader.decided(retiredBy(lock), null); // Before any command gets the keys.
+            lock.mayEnd = true;
             end(lock);
         } else if (lock.state != State.ENDED && failure != null) {
             lock.state = failure.outcomeUnknown() ? State.PREPARING : State.PREPARED;
@@ -518,6 +523,8 @@ final class Participant {
      * @param reason null if the lock was unlocked or finished
      */
     void ended(HeldLock lock, @Nullable StoreException reason) {
+        assert !lock.isPrepared() || lock.mayEnd
+                : leader.broken("a prepared lock ends without an outcome", lock.attempt);
         lock.state = State.ENDED;
         locks.remove(lock.attempt, lock);
         freeze = lock == freeze ? null : freeze;
@@ -558,6 +565,7 @@ final class Participant {
     }
 
     void suspend(StoreException reason) {
+        prepared.forEach(lock -> lock.mayEnd = true);
         List.copyOf(locks.values()).forEach(lock -> steps.refuse(lock.holder, reason));
     }
 }

@@ -1,5 +1,6 @@
 package dev.varve.commands;
 
+import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.DecisionRow;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Intake;
@@ -543,6 +544,13 @@ public final class ShardLeader {
     @Nullable
     MergeHost mergeHost() {
         return mergeHost;
+    }
+
+    /** Returns the message of an assertion that has failed, and reports it to the test. */
+    String broken(String invariant, AttemptId attempt) {
+        String message = invariant + ", in shard " + id + ": " + attempt;
+        steps.state().witness().broken(message);
+        return message;
     }
 
     boolean has(PlantedBug planted) {

@@ -16,6 +16,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.DeadlineIndex;
+import dev.varve.storage.io.Witness;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
@@ -99,6 +100,10 @@ public interface StateReader {
 
     /** Returns a clock that measures durations. */
     long nanos();
+
+    default Witness witness() {
+        return Witness.NONE;
+    }
 
     /** Returns random numbers that no other node or process repeats. */
     RandomGenerator random();

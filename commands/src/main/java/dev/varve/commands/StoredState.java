@@ -24,6 +24,7 @@ import dev.varve.storage.engine.DeadlineIndex;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
+import dev.varve.storage.io.Witness;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.atomic.DoubleAdder;
@@ -174,6 +175,11 @@ public final class StoredState implements StateReader {
     @Override
     public long heapBytes() {
         return state.environment().heapBytes();
+    }
+
+    @Override
+    public Witness witness() {
+        return state.environment().witness();
     }
 
     @Override

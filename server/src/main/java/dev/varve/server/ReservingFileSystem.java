@@ -26,7 +26,8 @@ final class ReservingFileSystem implements FileSystem {
                 environment.ticker(),
                 environment.wallClock(),
                 environment.random(),
-                environment.heapBytes());
+                environment.heapBytes(),
+                environment.witness());
     }
 
     @Override

@@ -5,10 +5,12 @@ import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.users.Secret;
 import dev.varve.commands.users.User;
+import dev.varve.replication.members.ClusterOptions;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.format.ClusterLevel;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -58,6 +60,7 @@ import org.jspecify.annotations.Nullable;
  * @param zone the place whose machines may fail together, such as a rack. The replicas of a shard get different ones.
  *     Default: empty, for none
  * @param readsByLease whether reads rely on the leader's lease, unless they ask for something else
+ * @param electionTimeout how long a node of a cluster waits for a silent leader, from 500 ms to 10 s. Default: 500 ms
  */
 public record ServerOptions(
         Path data,
@@ -87,7 +90,14 @@ public record ServerOptions(
         int maxLevel,
         int minLevel,
         String zone,
-        boolean readsByLease) {
+        boolean readsByLease,
+        Duration electionTimeout) {
+
+    /** The default election timeout. A shorter one would need more heartbeats than other nodes send. */
+    public static final Duration ELECTION_TIMEOUT_MIN = Duration.ofMillis(ClusterOptions.ELECTION_MILLIS_DEFAULT);
+
+    /** With a longer one, requests would reach their default timeout before a frozen leader is replaced. */
+    public static final Duration ELECTION_TIMEOUT_MAX = Duration.ofSeconds(10);
 
     /** The longest string that any options allow. */
     public static final int STRING_BYTES_BOUND = ValueLimits.STRING_BYTES_BOUND;
@@ -155,6 +165,11 @@ public record ServerOptions(
                             + " 64KiB, but it is " + store.maxValueBytes() + ". Raise --max-value-bytes, or leave out"
                             + " --max-string-bytes");
         }
+        bounds(
+                "--election-timeout, in milliseconds,",
+                electionTimeout.toMillis(),
+                ELECTION_TIMEOUT_MIN.toMillis(),
+                ELECTION_TIMEOUT_MAX.toMillis());
         if (!zone.matches("[A-Za-z0-9._-]{0,253}")) {
             throw new IllegalArgumentException("--zone must have at most 253 letters, digits, '-', '_' or '.'");
         }
@@ -264,6 +279,7 @@ public record ServerOptions(
         private int minLevel;
         private String zone = "";
         private boolean readsByLease;
+        private Duration electionTimeout = ELECTION_TIMEOUT_MIN;
 
         private Builder(Path data) {
             this.data = data;
@@ -425,6 +441,12 @@ public record ServerOptions(
             return this;
         }
 
+        @CanIgnoreReturnValue
+        public Builder electionTimeout(Duration timeout) {
+            electionTimeout = timeout;
+            return this;
+        }
+
         /**
          * The options.
          *
@@ -467,7 +489,8 @@ public record ServerOptions(
                     maxLevel,
                     minLevel,
                     zone,
-                    readsByLease);
+                    readsByLease,
+                    electionTimeout);
         }
     }
 }

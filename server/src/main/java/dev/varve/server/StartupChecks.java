@@ -74,7 +74,7 @@ final class StartupChecks {
                         : new ClusterOptions.DnsName(
                                 InetSocketAddress.createUnresolved(dns.host(), dns.port()), dns.clusterSize()),
                 new NodeCredentials(settings.credentials().secret(), certificate),
-                ClusterOptions.ELECTION_MILLIS_DEFAULT,
+                (int) options.electionTimeout().toMillis(),
                 settings.logRetentionBytes(),
                 settings.catchUpBytesPerSecond(),
                 settings.rebuild(),

@@ -4,6 +4,8 @@ import static dev.varve.server.RawClient.head;
 
 import dev.varve.server.RawClient.Answer;
 import dev.varve.storage.io.Environment;
+import dev.varve.testkit.Eventually;
+import dev.varve.testkit.cluster.Invariants;
 import dev.varve.testkit.network.Conditions;
 import dev.varve.testkit.network.FaultProxy;
 import dev.varve.testkit.network.Framing;
@@ -20,8 +22,6 @@ import java.util.Objects;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
@@ -39,6 +39,7 @@ final class HttpCluster implements AutoCloseable {
     private final Map<String, ClusterSettings.Address> raft = new LinkedHashMap<>();
     private final Map<String, InetSocketAddress> http = new ConcurrentHashMap<>();
     private final Map<String, VarveServer> running = new LinkedHashMap<>();
+    private final Invariants invariants = new Invariants();
 
     /** By the node that connects, and its peer. */
     private final Map<List<String>, FaultProxy> proxies = new ConcurrentHashMap<>();
@@ -143,7 +144,7 @@ final class HttpCluster implements AutoCloseable {
                                         false,
                                         false)))
                         .build(),
-                environments.apply(node));
+                environments.apply(node).witnessedBy(invariants));
         synchronized (running) {
             running.put(node, server);
         }
@@ -209,13 +210,7 @@ final class HttpCluster implements AutoCloseable {
     }
 
     static void until(String what, BooleanSupplier condition) {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        while (!condition.getAsBoolean()) {
-            if (System.nanoTime() > end) {
-                throw new AssertionError("not within a minute: " + what);
-            }
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(5));
-        }
+        Eventually.until(what, condition::getAsBoolean);
     }
 
     @Override
@@ -231,5 +226,6 @@ final class HttpCluster implements AutoCloseable {
                 throw new UncheckedIOException(e);
             }
         }
+        invariants.close();
     }
 }

@@ -12,6 +12,7 @@ import dev.varve.sharding.admin.ShardAdmin;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Environment;
+import dev.varve.testkit.Eventually;
 import dev.varve.testkit.network.Conditions;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -262,13 +263,7 @@ public final class ShardedCluster implements AutoCloseable {
     }
 
     public static void until(String what, BooleanSupplier condition) {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
-        while (!condition.getAsBoolean()) {
-            if (System.nanoTime() - end > 0) {
-                throw new AssertionError("not within " + PATIENCE_SECONDS + " seconds: " + what);
-            }
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(5));
-        }
+        Eventually.until(what, condition::getAsBoolean);
     }
 
     @Override

@@ -6,6 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.client.ClientOptions;
 import dev.varve.client.UnreachableException;
 import dev.varve.client.VarveClient;
+import dev.varve.testkit.Eventually;
+import dev.varve.testkit.cluster.Election;
+import dev.varve.testkit.cluster.FailureReport;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -14,8 +17,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.Callable;
 import java.util.function.BooleanSupplier;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
@@ -77,6 +79,9 @@ public final class ServerProcess implements AutoCloseable {
         this.command = launcher.command(line);
         this.url = "http://" + address;
         this.log = directory.resolve("server.log");
+        if (line.stream().anyMatch(argument -> argument.startsWith("--raft"))) {
+            FailureReport.add(() -> Election.inLog(log()));
+        }
     }
 
     /** The same server, to be started with other arguments. */
@@ -127,16 +132,14 @@ public final class ServerProcess implements AutoCloseable {
      * @param pause between one look and the next
      */
     void await(String what, Duration pause, BooleanSupplier condition) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(Program.PATIENCE_SECONDS);
-        while (!condition.getAsBoolean()) {
-            assertThat(running().isAlive())
+        Callable<Boolean> whileAlive = () -> {
+            boolean holds = condition.getAsBoolean();
+            assertThat(holds || running().isAlive())
                     .as(() -> "the server is alive; waiting for: " + what + "\n" + log())
                     .isTrue();
-            assertThat(System.nanoTime() - deadline)
-                    .as(() -> "time is left; waiting for: " + what + "\n" + log())
-                    .isNegative();
-            LockSupport.parkNanos(pause.toNanos());
-        }
+            return holds;
+        };
+        new Eventually(Duration.ofSeconds(Program.PATIENCE_SECONDS), pause).await(what, whileAlive, this::log);
     }
 
     private static boolean answers(VarveClient client, String path) {

@@ -18,8 +18,8 @@ import java.lang.constant.MethodTypeDesc;
 /** Code that the {@link Agent} adds to the start of a method of a server. */
 enum Patch {
     /**
-     * Raises the election timeout to 20 s, which no option does. Heartbeats then come every 2 s instead of every 50 ms,
-     * and a stall causes no election.
+     * Raises JRaft's election timeout to 20 s, so a stall causes no election. Unlike {@code --election-timeout}, this
+     * also slows the heartbeats, from one every 50 ms to one every 2 s.
      */
     RARE_HEARTBEATS("com.alipay.sofa.jraft.option.NodeOptions", "setElectionTimeoutMs", "(I)V"),
 

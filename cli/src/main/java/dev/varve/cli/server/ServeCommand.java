@@ -177,6 +177,17 @@ public final class ServeCommand implements Callable<Integer> {
     private long catchUpRate;
 
     @Option(
+            names = "--election-timeout",
+            paramLabel = "DURATION",
+            defaultValue = "500ms",
+            converter = Durations.class,
+            description =
+                    "How long a node of a cluster waits for a silent leader before it starts an election, from"
+                            + " 500ms to 10s. Raise it on all nodes if they are far apart, or if their machines pause. A frozen"
+                            + " leader is then replaced later, and a killed one as quickly as before. Default: ${DEFAULT-VALUE}.")
+    private Duration electionTimeout = Duration.ZERO;
+
+    @Option(
             names = "--zone",
             paramLabel = "NAME",
             description =
@@ -468,6 +479,12 @@ public final class ServeCommand implements Callable<Integer> {
                     .maxLevel(maxLevel)
                     .minLevel(minLevel)
                     .zone(zone)
+                    .electionTimeout(Usage.unlessWithin(
+                            "--election-timeout",
+                            electionTimeout,
+                            ServerOptions.ELECTION_TIMEOUT_MIN,
+                            ServerOptions.ELECTION_TIMEOUT_MAX,
+                            Durations::show))
                     .readsByLease(reads == Reads.LEASE)
                     .firstAdministrator(firstAdmin == null ? null : FirstAdminFile.read(firstAdmin, data))
                     .closedWithoutUsers(firstAdmin != null)

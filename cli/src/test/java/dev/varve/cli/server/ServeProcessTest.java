@@ -249,6 +249,8 @@ class ServeProcessTest {
                 "--max-value-bytes=1GB",
                 "--max-batch-bytes=0",
                 "--snapshot-age=1ms",
+                "--election-timeout=499ms",
+                "--election-timeout=11s",
                 "--request-timeout=2h",
                 "--max-connections=0",
                 "--memory=900000g")) {

@@ -85,7 +85,7 @@ public final class GroupRequests {
     /**
      * Creates the writes and reads of a member. Nothing is written before {@link #leading} or {@link #ledBy}.
      *
-     * @param electionMillis the time that a follower waits for its leader
+     * @param answerMillis how long a leader may take to answer a round of reads, and a former one a forwarded write
      * @param leader returns the leader's name, or null if it is unknown
      * @param newestMessage returns the highest number of a message that a node answers, if the node has reported it
      * @param admission decides whether there is space for a write
@@ -101,7 +101,7 @@ public final class GroupRequests {
             Peers peers,
             ForwardingTurns turns,
             Environment environment,
-            int electionMillis,
+            long answerMillis,
             Supplier<@Nullable String> leader,
             Function<String, OptionalInt> newestMessage,
             RaftProposer.Admission admission,
@@ -114,7 +114,7 @@ public final class GroupRequests {
         this.replica = replica;
         this.transport = transport;
         this.environment = environment;
-        this.answerMillis = 2L * electionMillis;
+        this.answerMillis = answerMillis;
         this.leader = leader;
         this.newestMessage = newestMessage;
         this.admission = admission;

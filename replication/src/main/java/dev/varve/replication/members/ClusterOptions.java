@@ -94,6 +94,11 @@ public record ClusterOptions(
                 NodeProfile.DEFAULT);
     }
 
+    /** See {@link ReplicaOptions}. It is the same on all servers, since their timeouts are at least the default. */
+    public int roundMillis() {
+        return Math.min(electionMillis, ELECTION_MILLIS_DEFAULT);
+    }
+
     /** Returns these options for a node that never founds a cluster. */
     public ClusterOptions joining() {
         return new ClusterOptions(

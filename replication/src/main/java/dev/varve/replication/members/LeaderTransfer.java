@@ -24,8 +24,8 @@ import org.slf4j.LoggerFactory;
  * <p>Unless it stops, it does so only if the other nodes are a majority without it. Elections and writes both need a
  * majority, so nothing would be gained if this node had to be part of it.
  *
- * <p>If a successor does not take over, the cluster has no leader for half a second. Therefore the next attempt comes
- * after a pause.
+ * <p>If a successor does not take over, the cluster has no leader for an election timeout. Therefore the next attempt
+ * comes after a pause.
  *
  * <p>Thread-safe.
  */
@@ -33,7 +33,9 @@ public final class LeaderTransfer {
 
     private static final Logger logger = LoggerFactory.getLogger(LeaderTransfer.class);
     private static final long LOOK_MILLIS = 500;
-    private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    /** The pause after an attempt, in election timeouts. */
+    private static final long PAUSE_TIMEOUTS = 20;
 
     /** Pause before the next attempt if members are being changed, which usually takes a moment. */
     private static final long BUSY_MILLIS = 20;
@@ -233,7 +235,7 @@ public final class LeaderTransfer {
         if (successor == null) {
             return;
         }
-        notBeforeNanos = ticker.nanos() + PAUSE_NANOS;
+        notBeforeNanos = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(PAUSE_TIMEOUTS * replica.electionMillis());
         logger.warn("{}transferring leadership to '{}': {}", group, successor, reason);
         StoreException trouble = replica.changes().transfer(successor, reason);
         if (trouble != null) {

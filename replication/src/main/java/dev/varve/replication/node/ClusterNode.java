@@ -233,7 +233,8 @@ public final class ClusterNode implements ServedStore {
                         defaults.maxCallsInFlight(),
                         Math.max(defaults.maxPendingBytes(), 2 * frameBytes),
                         defaults.maxConnections(),
-                        defaults.connectMillis()),
+                        defaults.connectMillis(),
+                        options.electionMillis()),
                 environment.ticker());
         addresses.keepFresh(coldReads, transport::schedule);
         CursorQuestions questions =

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class GroupPeers {
 
-    /** Raft itself gives up each attempt after an election timeout. */
+    /** A long election timeout does not delay a stop: the others elect a leader once the connections have closed. */
     private static final int STEP_ASIDE_ATTEMPTS = 4;
 
     private final ClusterOptions options;
@@ -147,7 +147,7 @@ final class GroupPeers {
 
     /** Transfers leadership to another member; see {@link ServedStore#stepAside}. */
     void stepAside() {
-        leaderTransfer.now(STEP_ASIDE_ATTEMPTS, 2L * options.electionMillis());
+        leaderTransfer.now(STEP_ASIDE_ATTEMPTS, 2L * options.roundMillis());
     }
 
     /** Returns how many log entries this node is behind, as far as it knows. */

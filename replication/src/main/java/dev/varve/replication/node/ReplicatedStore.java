@@ -153,7 +153,8 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                         transport.identity(),
                         List.of(),
                         options.electionMillis(),
-                        Math.max(1, options.electionMillis() / 5),
+                        options.roundMillis(),
+                        Math.max(1, options.roundMillis() / 5),
                         options.logRetentionBytes(),
                         logMemoryBytes(NodeLimits.of(store).own(), environment.heapBytes())),
                 transport,
@@ -182,7 +183,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 host.peers(),
                 host.turns(),
                 environment,
-                options.electionMillis(),
+                Math.max(2L * options.roundMillis(), options.electionMillis()),
                 peers::leader,
                 // Also nodes without a replica forward to a shard. All nodes of a sharded cluster know its messages.
                 shard == 0 ? peers.statuses()::newestMessage : peer -> OptionalInt.of(MessageIds.SHARD_USERS),

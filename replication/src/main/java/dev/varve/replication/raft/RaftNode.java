@@ -24,6 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +41,9 @@ final class RaftNode extends VotingNode {
     /** An older leader would answer a follower's request for a lease by JRaft's own lease, which is too long. */
     private final BooleanSupplier leadersKnowLeases;
 
+    /** Gets the sender and the term of each message with entries, and of each heartbeat. */
+    private final ObjLongConsumer<String> onLeader;
+
     RaftNode(
             String group,
             PeerId self,
@@ -50,6 +54,7 @@ final class RaftNode extends VotingNode {
             LargeEntries largeEntries,
             ReadLease lease,
             BooleanSupplier leadersKnowLeases,
+            ObjLongConsumer<String> onLeader,
             ElectionHaste haste,
             ReplicaOptions usual) {
         super(group, self, log, vote, ticker, haste, usual);
@@ -57,6 +62,7 @@ final class RaftNode extends VotingNode {
         this.largeEntries = largeEntries;
         this.lease = lease;
         this.leadersKnowLeases = leadersKnowLeases;
+        this.onLeader = onLeader;
     }
 
     /**
@@ -212,6 +218,7 @@ final class RaftNode extends VotingNode {
     @Override
     public @Nullable Message handleAppendEntriesRequest(AppendEntriesRequest request, RpcRequestClosure done) {
         heardLeader(request.getTerm());
+        onLeader.accept(request.getServerId(), request.getTerm());
         if (request.getEntriesCount() > 0 && lacksMemoryFor(request) && drains()) {
             return busy();
         }

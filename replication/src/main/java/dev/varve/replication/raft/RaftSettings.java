@@ -44,7 +44,10 @@ final class RaftSettings {
      */
     private static final int SHARD_QUEUE = 8192;
 
-    /** A shard's leader sends so many heartbeats in an election timeout: half as many as the root's. */
+    /** The root's leader sends so many heartbeats in a round. */
+    private static final int ROOT_HEARTBEATS = 10;
+
+    /** A shard's leader sends half as many. */
     static final int SHARD_HEARTBEATS = 5;
 
     /** The threads that process the answers to the entries of all shards. They start at their first use. */
@@ -118,6 +121,7 @@ final class RaftSettings {
         // Each message in flight to a follower may be in memory three times.
         raft.setMaxReplicatorInflightMsgs(Math.clamp(parts.heapBytes() / (32L * MAX_BODY_BYTES), 8, 64));
         raft.setMaxElectionDelayMs(options.electionSpreadMillis());
+        raft.setElectionHeartbeatFactor(heartbeatFactor(options, ROOT_HEARTBEATS));
         raft.setOpenStatistics(false);
 
         NodeOptions all = new PatientLeader(options.electionMillis());
@@ -135,24 +139,29 @@ final class RaftSettings {
         all.setLogUri("varve");
         all.setRaftMetaUri("varve");
         all.setSnapshotUri("varve");
-        all.setRpcConnectTimeoutMs(options.electionMillis());
+        all.setRpcConnectTimeoutMs(options.roundMillis()); // JRaft holds the lock of the node meanwhile.
         all.setRpcDefaultTimeout(4 * options.electionMillis());
         all.setRpcProcessorThreadPoolSize(RPC_THREADS);
         // Timers are not shared: see NodeTimers.
         if (parts.transport().shard() != 0) {
-            setForShard(all);
+            setForShard(all, options);
         }
         return all;
     }
 
     /** Shards share with each other what never waits for a full disk. They share nothing of that with the root. */
-    private static void setForShard(NodeOptions shard) {
+    private static void setForShard(NodeOptions shard, ReplicaOptions options) {
         shard.setSharedTimerPool(true);
         shard.setSharedStepDownTimer(true);
         shard.setAppendEntriesExecutors(ShardSenders.GROUP);
         shard.getRaftOptions().setDisruptorBufferSize(SHARD_QUEUE);
         // JRaft's own timer is a little slower than the tick of the node, and sends only what the tick has left out.
-        shard.getRaftOptions().setElectionHeartbeatFactor(SHARD_HEARTBEATS - 1);
+        shard.getRaftOptions().setElectionHeartbeatFactor(heartbeatFactor(options, SHARD_HEARTBEATS - 1));
+    }
+
+    /** Heartbeats do not slow down with a longer election timeout, since a follower may have a shorter one. */
+    private static int heartbeatFactor(ReplicaOptions options, int heartbeatsInRound) {
+        return heartbeatsInRound * options.electionMillis() / options.roundMillis();
     }
 
     /** Returns JRaft's name of a group. That of the root is the name of the cluster. */

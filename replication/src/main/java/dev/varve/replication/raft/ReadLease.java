@@ -9,6 +9,8 @@ import org.jspecify.annotations.Nullable;
  * majority that then confirmed it. It is shorter than the time for which each of those voters withholds its vote
  * ({@link VotingNode}). JRaft's own lease lasts longer than that, so no read may rely on it.
  *
+ * <p>Neither time depends on the election timeout, which may differ between nodes.
+ *
  * <p>The lease assumes that the clocks of the nodes run at the same speed. A voter of version 0.4 or older withholds
  * only its pre-vote. With such a voter, a vote request that arrives late can break the lease. Thread-safe.
  */

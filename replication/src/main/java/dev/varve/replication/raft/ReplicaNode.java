@@ -32,6 +32,7 @@ import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.log.LogEntry;
 import dev.varve.storage.log.VoteFile;
 import java.io.Closeable;
 import java.io.IOException;
@@ -238,8 +239,8 @@ public final class ReplicaNode implements AutoCloseable {
                 state.log(),
                 state.lastCheckpoint().appliedIndex(),
                 state.resources().shared(LogRetention.Logs.class, LogRetention.Logs::new));
-        ReadLease lease = new ReadLease(ElectionHaste.leastMillis(options.electionMillis()), environment.ticker());
-        this.haste = new ElectionHaste(options.electionMillis(), vote.term(), this::setTimers);
+        ReadLease lease = new ReadLease(ElectionHaste.leastMillis(options.roundMillis()), environment.ticker());
+        this.haste = new ElectionHaste(options.electionMillis(), options.roundMillis(), vote.term(), this::setTimers);
         this.node = new RaftNode(
                 RaftSettings.group(options.identity().cluster(), transport.shard()),
                 self,
@@ -250,6 +251,7 @@ public final class ReplicaNode implements AutoCloseable {
                 largeEntries,
                 lease,
                 () -> Math.max(state.clusterLevel(), rootLevel.getAsInt()) >= ClusterLevel.VERSION_0_5,
+                this::sawLeader,
                 haste,
                 options);
         this.truncation = new LogTruncation(node, state, storage, retention, this::onPool, transport);
@@ -331,10 +333,11 @@ public final class ReplicaNode implements AutoCloseable {
         onLargeMessage(bytes -> {});
         memory.countUnapplied(node::unappliedBytes);
         state.scrubber().add(vote.name(), vote::verify);
+        haste.look(leader.name() != null, vote.term());
         transport.repeat(closed::get, LOOK_MILLIS, this::look);
         transport.take(shortcuts);
         if (transport.shard() != 0) { // The heartbeats of all shards then share one send to each node.
-            int tickMillis = Math.max(1, options.electionMillis() / RaftSettings.SHARD_HEARTBEATS);
+            int tickMillis = Math.max(1, options.roundMillis() / RaftSettings.SHARD_HEARTBEATS);
             transport.repeat(closed::get, tickMillis, shortcuts::sendHeartbeats);
         }
     }
@@ -383,8 +386,12 @@ public final class ReplicaNode implements AutoCloseable {
     /** Called when a peer's connection to this node has closed. */
     private void disconnected(String peer) {
         if (peer.equals(leader.name()) && leadingTerm == 0 && haste.leaderGone()) {
-            transport.schedule(haste::calm, 2L * options.electionMillis());
+            transport.schedule(haste::calm, 2L * options.roundMillis());
         }
+    }
+
+    private void sawLeader(String member, long term) {
+        environment.witness().leads(options.identity().cluster(), transport.shard(), term, member);
     }
 
     private void setTimers() {
@@ -431,7 +438,7 @@ public final class ReplicaNode implements AutoCloseable {
      * turn.
      */
     public void standForElection() {
-        stand(2 * options.electionMillis() / STAND_MILLIS);
+        stand(2 * options.roundMillis() / STAND_MILLIS);
     }
 
     private void stand(int attempts) {
@@ -463,6 +470,7 @@ public final class ReplicaNode implements AutoCloseable {
 
         @Override
         public void leading(long term) {
+            sawLeader(self.toString(), term);
             if (lastTerm != term) {
                 lastTerm = term;
                 if (state.log().state().timeMicros() == 0) { // The group is new.
@@ -497,6 +505,19 @@ public final class ReplicaNode implements AutoCloseable {
             state.log().clock().follow();
             haste.led();
             listener.leader(name);
+        }
+
+        @Override
+        public void applies(LogEntry entry) {
+            environment
+                    .witness()
+                    .applies(
+                            options.identity().cluster(),
+                            transport.shard(),
+                            vote.epoch(),
+                            entry.index(),
+                            entry.term(),
+                            entry.payload());
         }
 
         @Override
@@ -605,6 +626,11 @@ public final class ReplicaNode implements AutoCloseable {
     /** Returns the changes of members and leader that this node can make while it leads. */
     public GroupChanges changes() {
         return changes;
+    }
+
+    /** See {@link ReplicaOptions}. */
+    public int electionMillis() {
+        return options.electionMillis();
     }
 
     /** Returns the store's state. For reads only. */

@@ -12,6 +12,8 @@ import java.util.List;
  * @param electionMillis time that a follower waits for its leader before it starts an election, 50 to 60,000. A shorter
  *     time means a shorter outage after a leader's death, but more false alarms when a machine or disk stalls. Default
  *     500
+ * @param roundMillis time between two attempts to elect a leader, from 50 to {@code electionMillis}. Heartbeats and
+ *     {@link ReadLease} derive from it, so all members need the same. Default 500
  * @param electionSpreadMillis largest random delay that is added, so that not all followers start an election at once.
  *     Default 100
  * @param logRetentionBytes approximate size of the log that is kept for disconnected followers and new members; those
@@ -24,6 +26,7 @@ public record ReplicaOptions(
         TransportIdentity identity,
         List<String> founders,
         int electionMillis,
+        int roundMillis,
         int electionSpreadMillis,
         long logRetentionBytes,
         long logMemoryBytes) {
@@ -37,6 +40,10 @@ public record ReplicaOptions(
             throw new IllegalArgumentException(
                     "electionMillis is " + electionMillis + ", but must lie between 50 and 60000");
         }
+        if (roundMillis < 50 || roundMillis > electionMillis) {
+            throw new IllegalArgumentException(
+                    "roundMillis is " + roundMillis + ", but must lie between 50 and " + electionMillis);
+        }
         if (electionSpreadMillis < 1 || logRetentionBytes < 0 || logMemoryBytes < 1 << 20) {
             throw new IllegalArgumentException("electionSpreadMillis must be at least 1, logRetentionBytes at least 0,"
                     + " logMemoryBytes at least 1 MiB");
@@ -45,6 +52,6 @@ public record ReplicaOptions(
 
     /** Returns options with the defaults that are documented at the parameters. */
     public static ReplicaOptions of(TransportIdentity identity, List<String> founders) {
-        return new ReplicaOptions(identity, founders, 500, 100, RETENTION_BY_DISK, 64L << 20);
+        return new ReplicaOptions(identity, founders, 500, 500, 100, RETENTION_BY_DISK, 64L << 20);
     }
 }

@@ -62,6 +62,9 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
         /** Another node leads. */
         void leader(String node);
 
+        /** A committed entry is applied next. */
+        void applies(LogEntry entry);
+
         /** Entries with this many bytes were applied. */
         void applied(long bytes);
 
@@ -104,6 +107,7 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
                 applyThrough(index - 1);
                 long revision = state.visibleRevision() + 1;
                 LogEntry entry = RaftEntries.writes(index, committed.getTerm(), revision, committed.getData());
+                listener.applies(entry);
                 long position = storage.position(index);
                 int level = ClusterLevel.setIn(entry.payload());
                 if (level != 0) {
@@ -194,6 +198,7 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
             if (entry == null) {
                 throw new IOException("entry " + next + " is committed but not in the log");
             }
+            listener.applies(entry);
             state.apply(entry, storage.position(next));
             state.publish();
         }

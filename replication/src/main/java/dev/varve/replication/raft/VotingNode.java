@@ -84,7 +84,7 @@ abstract class VotingNode extends NodeImpl {
     }
 
     private long promiseNanos() {
-        return TimeUnit.MILLISECONDS.toNanos(ElectionHaste.leastMillis(usual.electionMillis()));
+        return TimeUnit.MILLISECONDS.toNanos(ElectionHaste.leastMillis(usual.roundMillis()));
     }
 
     /** Notes that a leader's message has arrived. Must be called before it is answered. */
@@ -159,13 +159,12 @@ abstract class VotingNode extends NodeImpl {
     void setTimers() {
         writeLock.lock();
         try {
-            int millis = haste.millis();
+            int candidateMillis = haste.candidateMillis();
             // Slow votes also need more time between two candidates.
-            int spread = Math.max(usual.electionSpreadMillis(), (millis - usual.electionMillis()) / 2);
+            int spread = Math.max(usual.electionSpreadMillis(), (candidateMillis - usual.roundMillis()) / 2);
             getRaftOptions().setMaxElectionDelayMs(spread);
-            resetElectionTimeoutMs(millis);
+            resetElectionTimeoutMs(haste.millis());
             RepeatedTimer candidate = internals.voteTimer();
-            int candidateMillis = Math.max(millis, usual.electionMillis());
             if (candidate.getTimeoutMs() != candidateMillis) {
                 candidate.reset(candidateMillis);
             }

@@ -9,6 +9,7 @@ import com.alipay.sofa.jraft.rpc.InvokeCallback;
 import com.alipay.sofa.jraft.rpc.InvokeContext;
 import com.alipay.sofa.jraft.rpc.RpcClient;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.RequestVoteRequest;
 import com.alipay.sofa.jraft.util.Endpoint;
 import com.google.protobuf.Message;
 import io.netty.buffer.ByteBuf;
@@ -189,7 +190,11 @@ public final class NettyRpcClient implements RpcClient {
         RaftTransport.LargeMessages large = sender.largeMessages;
         if (frame.readableBytes() < large.bytesMin()) {
             InvokeCallback queued = isHeartbeat(message) ? new InOrder(callback, sender) : callback;
-            sender.send(link(endpoint), frame, timeoutMillis, new Answered(endpoint, message, callback, queued));
+            // JRaft awaits a vote only until its next attempt, which may be less than the way to a distant voter.
+            long millis = message instanceof RequestVoteRequest
+                    ? Math.max(timeoutMillis, sender.network.options.patienceMillis())
+                    : timeoutMillis;
+            sender.send(link(endpoint), frame, millis, new Answered(endpoint, message, callback, queued));
             return;
         }
         LongConsumer counter = large.counter();

@@ -57,9 +57,9 @@ final class PeerLink {
 
     /**
      * Nodes ask each other for their status twice a second. So if nothing arrives for this time and an answer is late,
-     * the connection is broken.
+     * the connection is broken. A longer {@link TransportOptions#patienceMillis} takes its place.
      */
-    private static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(2);
+    private static final long SILENCE_NANOS_MIN = TimeUnit.SECONDS.toNanos(2);
 
     /** On the lanes of the shards all calls may wait for long. After this silence a ping tests the connection. */
     private static final long PING_NANOS = TimeUnit.MILLISECONDS.toNanos(500);
@@ -72,6 +72,7 @@ final class PeerLink {
     private final String peer;
     private final Lane lane;
     private final ConnectLimit limit;
+    private final long silenceNanos;
     private final AtomicInteger reserved = new AtomicInteger();
 
     /** The connection, once both sides have identified themselves. Read from any thread. */
@@ -125,6 +126,8 @@ final class PeerLink {
         this.peer = peer;
         this.lane = lane;
         this.limit = new ConnectLimit(network.options.connectMillis(), network.ticker);
+        this.silenceNanos =
+                Math.max(SILENCE_NANOS_MIN, TimeUnit.MILLISECONDS.toNanos(network.options.patienceMillis()));
         this.retryNanos = network.ticker.nanos();
     }
 
@@ -522,7 +525,7 @@ final class PeerLink {
     }
 
     private boolean isSilent(long now) {
-        return lane == Lane.ROOT ? now - heardNanos >= SILENCE_NANOS : pinged && now - pingedNanos >= SILENCE_NANOS;
+        return lane == Lane.ROOT ? now - heardNanos >= silenceNanos : pinged && now - pingedNanos >= silenceNanos;
     }
 
     /** Sends a request that the peer's event loop refuses at once. The answer is ignored. */
@@ -553,7 +556,7 @@ final class PeerLink {
         if (channel != null) {
             lost(
                     channel,
-                    "it timed out: nothing was received for " + TimeUnit.NANOSECONDS.toMillis(SILENCE_NANOS) + " ms");
+                    "it timed out: nothing was received for " + TimeUnit.NANOSECONDS.toMillis(silenceNanos) + " ms");
             var _ = channel.close();
         }
     }

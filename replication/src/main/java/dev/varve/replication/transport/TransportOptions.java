@@ -13,9 +13,16 @@ package dev.varve.replication.transport;
  * @param maxConnections the number of incoming connections. Further ones are closed at once. Default: 256
  * @param connectMillis the first time limit for a connection, including the handshake in which both sides identify
  *     themselves. It doubles with each timeout, up to 16 s. Default: 1,000
+ * @param patienceMillis the time for which a peer may pause. Its connection is kept, and its vote awaited, for at
+ *     least so long. Default: 0
  */
 public record TransportOptions(
-        int maxFrameBytes, int maxCallsInFlight, int maxPendingBytes, int maxConnections, int connectMillis) {
+        int maxFrameBytes,
+        int maxCallsInFlight,
+        int maxPendingBytes,
+        int maxConnections,
+        int connectMillis,
+        int patienceMillis) {
 
     private static final TransportOptions DEFAULTS = new TransportOptions(16 << 20, 1024, 64 << 20, 256, 1000);
 
@@ -25,6 +32,13 @@ public record TransportOptions(
         check("maxPendingBytes", maxPendingBytes, 4 << 10, 1 << 30);
         check("maxConnections", maxConnections, 1, 1 << 16);
         check("connectMillis", connectMillis, 1, 60_000);
+        check("patienceMillis", patienceMillis, 0, 60_000);
+    }
+
+    /** Creates limits with the default patience. */
+    public TransportOptions(
+            int maxFrameBytes, int maxCallsInFlight, int maxPendingBytes, int maxConnections, int connectMillis) {
+        this(maxFrameBytes, maxCallsInFlight, maxPendingBytes, maxConnections, connectMillis, 0);
     }
 
     /** Returns the default limits. */

@@ -16,7 +16,9 @@ import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.Ticker;
+import dev.varve.testkit.Eventually;
 import dev.varve.testkit.SimulatedFileSystem;
+import dev.varve.testkit.cluster.Invariants;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -74,6 +76,7 @@ public final class InProcessCluster implements AutoCloseable {
 
     private final Map<String, SimulatedFileSystem> disks = new TreeMap<>();
     private final Map<String, ClusterNode> nodes = new TreeMap<>();
+    private final Invariants invariants = new Invariants();
     private final ExecutorService threads = Executors.newCachedThreadPool();
 
     /** Whether what may wait for a disk has to wait for ever, as behind many reads. */
@@ -315,7 +318,7 @@ public final class InProcessCluster implements AutoCloseable {
                         new NodeProfile(maxLevel, List::of, EncodedOperation.Decoder.NONE)),
                 DATA,
                 SIZES,
-                environment,
+                environment.witnessedBy(invariants),
                 task -> {
                     if (!busy) {
                         beforeTask.run();
@@ -467,17 +470,11 @@ public final class InProcessCluster implements AutoCloseable {
 
     /** Waits until it is so. If it never is, the failure names the state of the nodes that this thread has started. */
     public static void until(String words, BooleanSupplier condition) {
-        long end = System.nanoTime() + PATIENCE_NANOS;
-        while (!condition.getAsBoolean()) {
-            if (System.nanoTime() - end > 0) {
-                InProcessCluster cluster = LATEST.get();
-                throw new AssertionError("still not: " + words + (cluster == null ? "" : "\n" + cluster.state()));
-            }
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(5));
-        }
+        InProcessCluster cluster = LATEST.get();
+        Eventually.USUAL.await(words, condition::getAsBoolean, () -> cluster == null ? "" : cluster.state());
     }
 
-    /** The last node usually leads, and waits two election timeouts for a successor. The test goes on meanwhile. */
+    /** The last node usually leads, and waits a second for a successor. The test goes on meanwhile. */
     @Override
     public void close() {
         nodes.keySet().stream().limit(Math.max(0, nodes.size() - 1)).toList().forEach(this::stop);
@@ -491,5 +488,6 @@ public final class InProcessCluster implements AutoCloseable {
             }
         });
         LATEST.remove();
+        invariants.close();
     }
 }

@@ -27,7 +27,9 @@ import dev.varve.storage.log.LogEntry;
 import dev.varve.storage.manifest.ManifestEdit;
 import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
+import dev.varve.testkit.Eventually;
 import dev.varve.testkit.SimulatedFileSystem;
+import dev.varve.testkit.cluster.Invariants;
 import dev.varve.testkit.network.FaultProxy;
 import dev.varve.testkit.network.Framing;
 import java.io.Closeable;
@@ -73,6 +75,8 @@ final class Cluster implements Closeable {
 
     private final String name;
     private final int electionMillis;
+    private final int roundMillis;
+    private final Invariants invariants = new Invariants();
     private final Map<String, Member> members = new TreeMap<>();
     private final Map<String, InetSocketAddress> addresses = new ConcurrentHashMap<>();
 
@@ -166,8 +170,13 @@ final class Cluster implements Closeable {
     }
 
     Cluster(String name, int electionMillis) {
+        this(name, electionMillis, electionMillis);
+    }
+
+    Cluster(String name, int electionMillis, int roundMillis) {
         this.name = name;
         this.electionMillis = electionMillis;
+        this.roundMillis = roundMillis;
         NAMES.forEach(each -> members.put(each, new Member(each)));
     }
 
@@ -289,9 +298,9 @@ final class Cluster implements Closeable {
         member.transport = transport;
         member.heard = new Heard();
         member.node = ReplicaNode.start(
-                new ReplicaOptions(identity, founders, electionMillis, electionMillis / 2, 0, 16 << 20),
+                new ReplicaOptions(identity, founders, electionMillis, roundMillis, roundMillis / 2, 0, 16 << 20),
                 transport,
-                environment(member),
+                environment(member).witnessedBy(invariants),
                 store(member),
                 member.heard);
     }
@@ -468,6 +477,7 @@ final class Cluster implements Closeable {
         if (links != null) {
             links.values().forEach(Cluster::close);
         }
+        invariants.close();
     }
 
     private static void close(FaultProxy link) {

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 class ElectionHasteTest {
 
     private final List<Integer> set = new ArrayList<>();
-    private final ElectionHaste haste = new ElectionHaste(500, 7, this::changed);
+    private final ElectionHaste haste = new ElectionHaste(500, 500, 7, this::changed);
 
     private void changed() {
         set.add(haste.millis());
@@ -72,8 +72,31 @@ class ElectionHasteTest {
     }
 
     @Test
+    void aLongTimeoutAppliesOnlyWhileALeaderIsConnected() {
+        ElectionHaste patient = new ElectionHaste(10_000, 500, 7, () -> {});
+        List<Runnable> events = List.of(
+                () -> patient.look(false, 7),
+                patient::led,
+                patient::leaderGone,
+                () -> patient.stood(10),
+                patient::calm,
+                () -> patient.look(false, 8),
+                () -> patient.look(false, 9),
+                patient::led);
+        List<Integer> ofCandidate = new ArrayList<>();
+        for (Runnable event : events) {
+            event.run();
+            set.add(patient.millis());
+            ofCandidate.add(patient.candidateMillis());
+        }
+
+        assertThat(set).containsExactly(500, 10_000, 100, 100, 500, 500, 1000, 10_000);
+        assertThat(ofCandidate).containsExactly(500, 500, 500, 500, 500, 500, 1000, 500);
+    }
+
+    @Test
     void aTimeThatIsShortAnywayStays() {
-        assertThat(new ElectionHaste(100, 7, this::changed).leaderGone()).isFalse();
+        assertThat(new ElectionHaste(100, 100, 7, this::changed).leaderGone()).isFalse();
         assertThat(set).isEmpty();
     }
 }

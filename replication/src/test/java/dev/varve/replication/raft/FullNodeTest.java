@@ -2,6 +2,7 @@ package dev.varve.replication.raft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.testkit.Eventually;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;

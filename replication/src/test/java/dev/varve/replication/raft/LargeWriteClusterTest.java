@@ -8,6 +8,7 @@ import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.WriteParts;
+import dev.varve.testkit.Eventually;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Objects;

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.testkit.CallKind;
+import dev.varve.testkit.Eventually;
 import dev.varve.testkit.FaultPlan;
 import java.util.List;
 import java.util.Set;

@@ -16,6 +16,7 @@ import com.alipay.sofa.jraft.rpc.impl.core.ReadIndexRequestProcessor;
 import com.google.protobuf.Message;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.testkit.CrashMode;
+import dev.varve.testkit.Eventually;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.time.Duration;
 import java.util.List;
@@ -160,6 +161,25 @@ class RaftNodeTest {
             }
             Eventually.until("a node without a leader grants", () -> grantsPreVote(cluster, asked, 1000));
             assertThat(grantsPreVote(cluster, asked, 0)).as("with an older log").isFalse();
+        }
+    }
+
+    /** The timeout is as long as the test's patience, so no wait for it can pass. */
+    @Test
+    void aLongTimeoutDelaysNeitherHeartbeatsNorAStartNorTheSuccessorOfAKilledLeader() throws Exception {
+        int timeoutMillis = (int) Eventually.USUAL.patience().toMillis();
+        try (Cluster cluster = new Cluster("distant", timeoutMillis, 500)) {
+            cluster.found();
+            write(cluster);
+            cluster.awaitSame();
+            Cluster.Member first = cluster.leader();
+            assertThat(timeoutMillis / cluster.raftNode(first).getRaftOptions().getElectionHeartbeatFactor())
+                    .as("milliseconds between two heartbeats")
+                    .isEqualTo(50);
+
+            cluster.crash(first, SimulatedFileSystem::killed);
+
+            assertThat(cluster.leader()).isNotSameAs(first);
         }
     }
 

@@ -14,6 +14,7 @@ import dev.varve.storage.format.Frames;
 import dev.varve.storage.log.VoteFile;
 import dev.varve.testkit.CallKind;
 import dev.varve.testkit.CrashMode;
+import dev.varve.testkit.Eventually;
 import dev.varve.testkit.FaultPlan;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.io.IOException;

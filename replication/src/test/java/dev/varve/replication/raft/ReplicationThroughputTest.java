@@ -8,6 +8,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.files.Founding;
 import dev.varve.storage.io.Environment;
+import dev.varve.testkit.Eventually;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -7,6 +7,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.alipay.sofa.jraft.util.ThreadId;
 import dev.varve.storage.log.LogState;
+import dev.varve.testkit.Eventually;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.util.ArrayList;
 import java.util.List;

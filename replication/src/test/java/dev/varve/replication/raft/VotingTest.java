@@ -14,6 +14,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.TimeoutNowRequest;
 import com.google.protobuf.Message;
 import dev.varve.testkit.CallKind;
 import dev.varve.testkit.CrashMode;
+import dev.varve.testkit.Eventually;
 import dev.varve.testkit.FaultPlan;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.util.Random;

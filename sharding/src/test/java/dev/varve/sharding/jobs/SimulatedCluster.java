@@ -30,9 +30,11 @@ import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.io.Ticker;
 import dev.varve.testkit.CrashMode;
+import dev.varve.testkit.Eventually;
 import dev.varve.testkit.IoCall;
 import dev.varve.testkit.SimulatedCrash;
 import dev.varve.testkit.SimulatedFileSystem;
+import dev.varve.testkit.cluster.Invariants;
 import dev.varve.testkit.network.FreePort;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -44,6 +46,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -66,6 +69,7 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The nodes a, b, c and so on in this process, each on a simulated disk. A client writes keys all the time. */
@@ -105,6 +109,7 @@ final class SimulatedCluster implements AutoCloseable {
     private final Map<String, InetSocketAddress> addresses = new TreeMap<>();
     private final Map<String, SimulatedFileSystem> disks = new ConcurrentHashMap<>();
     private final Map<String, ClusterNode> nodes = new ConcurrentSkipListMap<>();
+    private final Invariants invariants = new Invariants();
     private final ExecutorService threads = Executors.newCachedThreadPool();
     private final Set<String> acknowledged = ConcurrentHashMap.newKeySet();
     private volatile boolean closed;
@@ -186,7 +191,11 @@ final class SimulatedCluster implements AutoCloseable {
                 profile);
         disk(name).watch(call -> beforeCall.accept(name, call));
         Environment environment = new Environment(
-                failingAfterCrash(FileSystem.class, disk(name)), Ticker.system(), InstantSource.system(), new Random());
+                        failingAfterCrash(FileSystem.class, disk(name)),
+                        Ticker.system(),
+                        InstantSource.system(),
+                        new Random())
+                .witnessedBy(invariants);
         try {
             return new ClusterNode(options, DATA, SIZES, environment, threads, _ -> {}, host -> {
                 Shards shards = Shards.install(host, environment, threads, listener(name));
@@ -419,18 +428,14 @@ final class SimulatedCluster implements AutoCloseable {
     // ---- Waiting ----
 
     void until(String words, BooleanSupplier condition) {
-        var _ = await(words, () -> condition.getAsBoolean() ? words : null);
+        new Eventually(Duration.ofNanos(PATIENCE_NANOS), Duration.ofMillis(10))
+                .await(words, condition::getAsBoolean, this::state);
     }
 
     private <T> T await(String words, Supplier<@Nullable T> result) {
-        for (long end = System.nanoTime() + PATIENCE_NANOS; System.nanoTime() - end < 0; ) {
-            T found = result.get();
-            if (found != null) {
-                return found;
-            }
-            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(10));
-        }
-        throw new AssertionError("still not: " + words + "\n" + state());
+        List<T> found = new ArrayList<>();
+        until(words, () -> found.addAll(Stream.ofNullable(result.get()).toList()));
+        return found.getFirst();
     }
 
     private String state() {
@@ -465,5 +470,6 @@ final class SimulatedCluster implements AutoCloseable {
                 threads.shutdown();
             }
         });
+        invariants.close();
     }
 }

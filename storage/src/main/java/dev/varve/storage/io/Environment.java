@@ -15,13 +15,29 @@ import java.util.random.RandomGenerator;
  *     lead cluster time
  * @param random the source of identities, which must differ between stores
  * @param heapBytes the memory budget: the part of the heap from which the store and its replica derive their limits
+ * @param witness lets tests see the decisions of a replica
  */
 public record Environment(
-        FileSystem files, Ticker ticker, InstantSource wallClock, RandomGenerator random, long heapBytes) {
+        FileSystem files,
+        Ticker ticker,
+        InstantSource wallClock,
+        RandomGenerator random,
+        long heapBytes,
+        Witness witness) {
+
+    /** Creates an environment without a witness. */
+    public Environment(
+            FileSystem files, Ticker ticker, InstantSource wallClock, RandomGenerator random, long heapBytes) {
+        this(files, ticker, wallClock, random, heapBytes, Witness.NONE);
+    }
 
     /** Creates the environment of the only store of this process, whose budget is the whole heap. */
     public Environment(FileSystem files, Ticker ticker, InstantSource wallClock, RandomGenerator random) {
         this(files, ticker, wallClock, random, Runtime.getRuntime().maxMemory());
+    }
+
+    public Environment witnessedBy(Witness other) {
+        return new Environment(files, ticker, wallClock, random, heapBytes, other);
     }
 
     /** Returns the time of day in microseconds since 1970. */

@@ -8,7 +8,9 @@ import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.systemtests.steps.Machine.Answer;
+import dev.varve.testkit.Eventually;
 import dev.varve.testkit.SimulatedFileSystem;
+import dev.varve.testkit.cluster.Invariants;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -21,7 +23,6 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListSet;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -42,6 +43,7 @@ final class Cluster implements AutoCloseable {
 
     private final Map<String, Machine> machines = new TreeMap<>();
     private final Set<String> wiped = new ConcurrentSkipListSet<>();
+    private final Invariants invariants = new Invariants();
     private final Random random;
 
     /** @param disks the disks of the nodes, which are copied. Other nodes have empty ones */
@@ -73,7 +75,7 @@ final class Cluster implements AutoCloseable {
             if (!node(name).isOn()) {
                 node(name).awaitClosed();
                 network.setUnplugged(name, false);
-                node(name).start(network.peers(name), network.front(name));
+                node(name).start(network.peers(name), network.front(name), invariants);
             }
         }
     }
@@ -208,20 +210,11 @@ final class Cluster implements AutoCloseable {
     // ---- Waiting ----
 
     void until(String what, BooleanSupplier condition) {
-        if (!holdsWithin(PATIENCE, condition)) {
-            throw new AssertionError("still not: " + what + state());
-        }
+        new Eventually(PATIENCE, LOOK_PAUSE).await(what, condition::getAsBoolean, this::state);
     }
 
     static boolean holdsWithin(Duration time, BooleanSupplier condition) {
-        long end = System.nanoTime() + time.toNanos();
-        while (!condition.getAsBoolean()) {
-            if (System.nanoTime() - end > 0) {
-                return false;
-            }
-            LockSupport.parkNanos(LOOK_PAUSE.toNanos());
-        }
-        return true;
+        return new Eventually(time, LOOK_PAUSE).holds(condition::getAsBoolean);
     }
 
     /** Repeats an administrator's request until it succeeds, and returns the answer. */
@@ -284,5 +277,6 @@ final class Cluster implements AutoCloseable {
         kill(NODES);
         machines.values().forEach(Machine::awaitClosed);
         network.close();
+        invariants.close();
     }
 }

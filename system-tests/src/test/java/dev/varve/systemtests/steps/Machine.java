@@ -15,6 +15,7 @@ import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.io.Witness;
 import dev.varve.testkit.CrashMode;
 import dev.varve.testkit.SimulatedCrash;
 import dev.varve.testkit.SimulatedFileSystem;
@@ -88,10 +89,10 @@ final class Machine {
     // ---- Power ----
 
     /** Begins to start the server, once the previous one has closed: JRaft allows a member only once in a process. */
-    void start(Map<String, Address> peers, String advertisedHttp) {
+    void start(Map<String, Address> peers, String advertisedHttp, Witness witness) {
         var _ = closed.join();
         ServerOptions options = options(peers).advertisedHttp(advertisedHttp).build();
-        Environment environment = environment();
+        Environment environment = environment().witnessedBy(witness);
         CompletableFuture<VarveServer> server = new CompletableFuture<>();
         started = server;
         starter = Thread.ofPlatform().name("start-" + name).daemon().start(() -> {
