@@ -8,6 +8,7 @@ import dev.varve.systemtests.ClusterProcesses;
 import dev.varve.systemtests.Program;
 import dev.varve.testkit.Eventually;
 import dev.varve.testkit.network.Conditions;
+import dev.varve.testkit.network.Framing;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -40,7 +41,7 @@ class ElectionTimeoutTest {
     private Path directory;
 
     @AutoClose
-    private final FaultNetwork network = new FaultNetwork(new Random(1));
+    private final FaultNetwork network = new FaultNetwork(new Random(1), Framing.NONE);
 
     @AutoClose
     private final HttpClient http =
@@ -154,7 +155,7 @@ class ElectionTimeoutTest {
         network.between(
                 others.getFirst(),
                 others.getLast(),
-                Conditions.delayed(Duration.ofMillis(300).toNanos(), 0));
+                Conditions.delayed(Duration.ofMillis(310).toNanos(), 0));
 
         cluster.node(leader).kill();
 

@@ -19,6 +19,7 @@ import java.util.random.RandomGenerator;
 final class FaultNetwork implements ClusterProcesses.PeerLinks, AutoCloseable {
 
     private final RandomGenerator random;
+    private final Framing framing;
     private final Map<Link, FaultProxy> links = new ConcurrentHashMap<>();
     private final Map<String, FaultProxy> fronts = new ConcurrentHashMap<>();
 
@@ -26,13 +27,19 @@ final class FaultNetwork implements ClusterProcesses.PeerLinks, AutoCloseable {
     private record Link(String from, String to) {}
 
     FaultNetwork(RandomGenerator random) {
+        this(random, Framing.LENGTH_PREFIXED);
+    }
+
+    /** With frames, a link can repeat messages, but their delays add up. */
+    FaultNetwork(RandomGenerator random, Framing framing) {
         this.random = random;
+        this.framing = framing;
     }
 
     @Override
     public int port(String from, String to, int listened) throws IOException {
-        FaultProxy proxy = new FaultProxy(
-                new InetSocketAddress(InetAddress.getLoopbackAddress(), listened), Framing.LENGTH_PREFIXED, random);
+        FaultProxy proxy =
+                new FaultProxy(new InetSocketAddress(InetAddress.getLoopbackAddress(), listened), framing, random);
         links.put(new Link(from, to), proxy);
         return proxy.address().getPort();
     }
