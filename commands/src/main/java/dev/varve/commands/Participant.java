@@ -387,8 +387,6 @@ final class Participant {
             return;
         }
         boolean commits = lock.outcome != ShardRequest.Finish.ABORTED;
-        assert !commits || lock.outcome > lock.revision
-                : leader.broken("a decision is not later than its prepare", lock.attempt);
         SystemRows finish = frames -> {
             if (commits) {
                 lock.slice.addTo(CommitRevision.add(frames, lock.outcome));
@@ -419,6 +417,8 @@ final class Participant {
             leader.decided(retiredBy(lock), null); // Before any command gets the keys.
             lock.mayEnd = true;
             end(lock);
+            assert lock.outcome == ShardRequest.Finish.ABORTED || lock.outcome > lock.revision
+                    : leader.broken("a decision is not later than its prepare", lock.attempt);
         } else if (lock.state != State.ENDED && failure != null) {
             lock.state = failure.outcomeUnknown() ? State.PREPARING : State.PREPARED;
             HeldLock.take(lock.watchers).forEach(watcher -> watcher.accept(failure));

@@ -29,6 +29,7 @@ import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RaftConfiguration;
+import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.Environment;
@@ -509,6 +510,8 @@ public final class ReplicaNode implements AutoCloseable {
 
         @Override
         public void applies(LogEntry entry) {
+            // Only the founder's log spells the name of a former single server without a number: see Configurations.
+            ByteBuffer frames = entry.type() == RecordType.WRITES ? entry.payload() : ByteBuffer.allocate(0);
             environment
                     .witness()
                     .applies(
@@ -517,7 +520,7 @@ public final class ReplicaNode implements AutoCloseable {
                             vote.epoch(),
                             entry.index(),
                             entry.term(),
-                            entry.payload());
+                            frames);
         }
 
         @Override

@@ -17,7 +17,7 @@ public interface Witness {
      * A member is about to apply a committed entry.
      *
      * @param epoch the number of recoveries of the shard that the member knows
-     * @param frames from 0 to the limit; must not be changed or kept
+     * @param frames its writes, from 0 to the limit; must not be changed or kept
      */
     default void applies(String cluster, int shard, int epoch, long index, long term, ByteBuffer frames) {}
 

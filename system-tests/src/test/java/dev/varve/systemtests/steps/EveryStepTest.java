@@ -7,6 +7,7 @@ import ch.qos.logback.classic.Logger;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.systemtests.steps.Disturbance.Kind;
 import dev.varve.testkit.Seeds;
+import dev.varve.testkit.cluster.FailureReport;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -136,10 +137,10 @@ class EveryStepTest {
         assertThat(outcomes).as("how the rows have ended").contains(Trial.End.HELD.name());
     }
 
-    private String attempt(Row row) throws Exception {
+    private String attempt(Row row) {
         try {
-            return inTrial(
-                    row.procedure, trial -> trial.run(row.step, row.disturbance).name());
+            return FailureReport.apart(() -> inTrial(
+                    row.procedure, trial -> trial.run(row.step, row.disturbance).name()));
         } catch (AssertionError | RuntimeException e) {
             return "FAILED: " + e;
         }

@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -62,6 +63,17 @@ public final class FailureReport {
         if (report != null) {
             Stalls.METER.wake();
             report.clusters.add(cluster);
+        }
+    }
+
+    /** Runs one of several trials of a test with a report of its own. */
+    public static <T> T apart(Callable<T> trial) {
+        try {
+            return new FailureReport(null).during(trial::call);
+        } catch (RuntimeException | Error e) {
+            throw e;
+        } catch (Throwable e) {
+            throw new AssertionError(e);
         }
     }
 
