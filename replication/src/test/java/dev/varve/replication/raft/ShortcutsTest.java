@@ -124,7 +124,7 @@ class ShortcutsTest {
                     .setGroupId(cluster.name())
                     .setServerId(leaderId)
                     .setPeerId(restarted.memberId())
-                    .setTerm(node.vote.term())
+                    .setTerm(node.vote.term() + 1)
                     .setPrevLogIndex(end.lastIndex())
                     .setPrevLogTerm(end.lastTerm())
                     .setCommittedIndex(0)
