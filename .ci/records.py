@@ -25,8 +25,8 @@ def changed_since(commit: str) -> list[str] | None:
     return None if files is None else [file for file in files if not file.startswith(FILE)]
 
 
-def is_document(file: str) -> bool:
-    return file.endswith(".md") or file.startswith("docs/")
+def matters_for_release(suite: Suite, file: str) -> bool:
+    return suite.concerns(file) or not (file.endswith(".md") or file.startswith("docs/"))
 
 
 def read() -> dict[str, list[str]]:
@@ -70,7 +70,7 @@ class Records:
 
     def counts_for_release(self, suite: Suite) -> bool:
         """Returns whether the suite has passed on this commit, apart from documents that it does not read."""
-        return self.has_passed(suite, lambda file: suite.concerns(file) or not is_document(file))
+        return self.has_passed(suite, lambda file: matters_for_release(suite, file))
 
     def seconds(self, suite: Suite) -> int:
         """Returns the time of the commit at which the suite last passed, or 0."""
@@ -84,7 +84,7 @@ class Records:
         """Notes that a suite has passed. If it may have run on an uncommitted file, returns that file instead."""
         touched = {file for file, _ in self.times ^ git.times() if not file.startswith(FILE)}
         for file in [*self.uncommitted(), *sorted(touched)]:
-            if suite.depends_on(file):
+            if suite.depends_on(file) or (suite.is_in_gate() and matters_for_release(suite, file)):
                 return file
         self.replace(suite, [self.head, checksum(suite, self.head)])
         return None

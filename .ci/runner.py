@@ -73,7 +73,7 @@ def choose(known: Suites, passes: records.Records, options: argparse.Namespace) 
     gate = plan.gate(known, passes) if options.release else []
     if not (hunted := options.hunt and (named or plan.hunt(known, passes))):
         return gate, seeds.Seeds()
-    continues = not named or seeds.HUNT_FILE.exists() and set(named) <= set(plan.hunt(known, passes))
+    continues = any(suite in plan.hunt(known, passes) for suite in hunted)
     return gate + hunted, seeds.Seeds(hunted, options.sample or (seeds.of_open_hunt() if continues else seeds.draw()))
 
 
@@ -128,11 +128,11 @@ def main() -> int:
     wanted, chosen_seeds = choose(known, passes, options)
     planned = plan.fill(known, [], [suite for suite in wanted if suite.when != "needed" or suite.name in options.names],
                         options.minutes)
-    limit, required = options.minutes, []
+    optional: list[Suite] = []
     if is_ordinary := not (options.names or options.release or options.hunt):
         # On a slower machine, the run leaves out chosen suites instead of taking longer.
         wanted = plan.with_needs(known, [suite for suite in wanted if suite.when == "always"])
-        limit, required = min(limit, plan.RUN_MINUTES), wanted if limit == math.inf else []
+        optional = [suite for suite in planned if suite not in wanted]
 
     say(f"suites, for about {plan.minutes(planned):.0f} minutes: {names(planned)}")
     if is_ordinary:
@@ -156,13 +156,19 @@ def main() -> int:
         os.environ["SCRATCH"] = scratch
         conda = tools.Conda(planned, pathlib.Path(scratch))
         try:
-            run = Run(known, planned, passes, conda, chosen_seeds, not is_ordinary, limit, required)
+            run = Run(known, planned, passes, conda, chosen_seeds, not is_ordinary, options.minutes, optional)
             run.run_all()
         finally:
             conda.stop()
-    if options.hunt and not plan.hunt(known, records.Records()):
+    now = records.Records()
+    if options.hunt and not plan.hunt(known, now):
         seeds.end_hunt()
-    return conclude(run, wanted, known)
+    due = (plan.gate(known, now) if options.release else []) + (plan.hunt(known, now) if options.hunt else [])
+    exit_code = conclude(run, wanted, known)
+    if exit_code == 0 and due and not options.names:
+        say(f"files were uncommitted or have changed, so these suites must run again: {names(due)}")
+        return INCOMPLETE
+    return exit_code
 
 
 if __name__ == "__main__":

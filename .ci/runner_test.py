@@ -235,9 +235,10 @@ class RecordsTest(InClone):
 
     def test_a_pass_on_uncommitted_sources_is_not_recorded(self):
         self.write("c/src/main/C.java")
-        self.assertEqual(self.pass_all(), [None, "c/src/main/C.java", None, "c/src/main/C.java", None])
+        self.assertEqual(self.pass_all(), ["c/src/main/C.java"] * 5)
+        self.assertIsNone(records.Records().write(Suite("long", 1, "hunt", tests={"a.OneTest": "a"})))
         (self.root / "c/src/main/C.java").unlink()
-        self.assertEqual(self.stale(), "c everything")
+        self.assertEqual(self.stale(), "a c script everything chart")
 
     def test_a_change_during_the_run_is_noticed(self):
         started = records.Records()
@@ -297,7 +298,7 @@ class RecordsTest(InClone):
         self.assertEqual(samples(), [seeds.FIXED, 11])
         self.commit("a/src/main/A.java")
         self.assertEqual([samples(), samples("long")], [[seeds.FIXED, 11]] * 2)
-        self.assertEqual(samples("inner", "long"), [12, 12])
+        self.assertEqual(samples("inner"), [12, seeds.FIXED])
         self.assertEqual(samples("inner", "long", hunt=False), [seeds.FIXED] * 2)
         self.assertEqual(samples("inner", "long", sample=5), [5, 5])
         seeds.end_hunt()
@@ -342,7 +343,7 @@ class VerdictTest(InClone):
 
     def test_required_suites_always_run_and_keep_their_time_free(self):
         some = [Suite("short", 1, command="true"), Suite("long", 2000, command="true")]
-        self.assertEqual(self.run_suites(some, limit=1000, required=some[1:]), ["not run", "passed"])
+        self.assertEqual(self.run_suites(some, optional=some[:1]), ["not run", "passed"])
 
     def test_only_fixed_seeds_count_for_the_gate_and_only_fresh_ones_for_the_hunt(self):
         some = [Suite("gate", 1, command="((SAMPLE != 7))"), Suite("long", 1, "hunt", command="[[ ! -e target ]]")]

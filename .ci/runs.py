@@ -50,12 +50,12 @@ def result_lock(suite: Suite) -> Iterator[None]:
 
 
 class Run:
-    """No suite starts that would end after `limit` minutes, unless it is `required`."""
+    """No suite starts that would end after `limit` minutes, and no `optional` one after those of a usual run."""
 
     def __init__(self, suites: Suites, planned: list[Suite], records: Records, conda: Conda, seeds: Seeds,
-                 keep_going: bool, limit: float = math.inf, required: Collection[Suite] = ()) -> None:
+                 keep_going: bool, limit: float = math.inf, optional: Collection[Suite] = ()) -> None:
         self.suites, self.planned, self.records, self.conda, self.seeds = suites, planned, records, conda, seeds
-        self.keep_going, self.limit, self.required = keep_going, limit, required
+        self.keep_going, self.limit, self.optional = keep_going, limit, optional
         self.expected = {suite.name: plan.expected(suite, planned) for suite in planned}
         self.expected_in_all = plan.minutes(planned)
         self.verdicts = {suite.name: NOT_RUN for suite in planned}
@@ -91,13 +91,15 @@ class Run:
                     self.run_batch(batch)
 
     def minutes_left(self, suite: Suite, waiting: list[Suite]) -> float:
-        """Returns the time that a suite may take, so that the required ones still end within the limit."""
-        reserved = sum(self.expected[other.name] for other in waiting if other in self.required)
-        return math.inf if suite in self.required else self.limit - minutes_so_far() - reserved
+        """Returns the time that a suite may take. An optional one leaves the others theirs."""
+        if suite not in self.optional:
+            return self.limit - minutes_so_far()
+        reserved = sum(self.expected[other.name] for other in waiting if other not in self.optional)
+        return min(self.limit, plan.RUN_MINUTES) - minutes_so_far() - reserved
 
     def may_join(self, first: Suite, other: Suite) -> bool:
         return (self.is_ready(other) and self.seeds.of(other) == self.seeds.of(first)
-                and (other in self.required) == (first in self.required))
+                and (other in self.optional) == (first in self.optional))
 
     def is_ready(self, suite: Suite) -> bool:
         return all(self.verdicts[name] == PASSED for name in suite.needed())
