@@ -60,7 +60,7 @@ public final class GroupRequests {
     private final ReplicaNode replica;
     private final RaftTransport transport;
     private final Environment environment;
-    private final long answerMillis;
+    private final long readMillis;
     private final Supplier<@Nullable String> leader;
     private final Function<String, OptionalInt> newestMessage;
     private final RaftProposer.Admission admission;
@@ -85,7 +85,7 @@ public final class GroupRequests {
     /**
      * Creates the writes and reads of a member. Nothing is written before {@link #leading} or {@link #ledBy}.
      *
-     * @param answerMillis how long a leader may take to answer a round of reads, and a former one a forwarded write
+     * @param readMillis the time after which a round of reads is repeated, and the deadlines of its reads are checked
      * @param leader returns the leader's name, or null if it is unknown
      * @param newestMessage returns the highest number of a message that a node answers, if the node has reported it
      * @param admission decides whether there is space for a write
@@ -101,7 +101,7 @@ public final class GroupRequests {
             Peers peers,
             ForwardingTurns turns,
             Environment environment,
-            long answerMillis,
+            long readMillis,
             Supplier<@Nullable String> leader,
             Function<String, OptionalInt> newestMessage,
             RaftProposer.Admission admission,
@@ -114,7 +114,7 @@ public final class GroupRequests {
         this.replica = replica;
         this.transport = transport;
         this.environment = environment;
-        this.answerMillis = answerMillis;
+        this.readMillis = readMillis;
         this.leader = leader;
         this.newestMessage = newestMessage;
         this.admission = admission;
@@ -135,7 +135,7 @@ public final class GroupRequests {
                 new Ways(transport, turns, ValueLimits.of(store.options()).writeBytesMax()));
         TimeRounds time = new TimeRounds(
                 overdue, decisions, peers, transport.shard(), leader, answer -> replica.readIndex(false, answer));
-        this.timeRounds = new ReadRounds(time, answerMillis, environment.ticker(), transport::schedule);
+        this.timeRounds = new ReadRounds(time, readMillis, environment.ticker(), transport::schedule);
         sequencer.expiry().start();
         sequencer.sweeper().start();
         replica.onLargeMessage(sequencer::countCopy);
@@ -171,7 +171,7 @@ public final class GroupRequests {
 
     /** Returns how long a former leader may still take to answer. */
     public long answerMillis() {
-        return answerMillis;
+        return Math.max(readMillis, replica.electionMillis());
     }
 
     /** Returns whether this node leads, and its sequencer decides commands. */
@@ -196,7 +196,7 @@ public final class GroupRequests {
 
     private ReadRounds rounds(boolean lease) {
         return new ReadRounds(
-                answer -> replica.readIndex(lease, answer), answerMillis, environment.ticker(), transport::schedule);
+                answer -> replica.readIndex(lease, answer), readMillis, environment.ticker(), transport::schedule);
     }
 
     /** Creates the proposer for a term in which this node leads. */
@@ -260,7 +260,7 @@ public final class GroupRequests {
         String before = lastLeader;
         lastLeader = node;
         if (before != null && !before.equals(node)) {
-            transport.schedule(() -> giveUpForwardedTo(before), answerMillis);
+            transport.schedule(() -> giveUpForwardedTo(before), answerMillis());
         }
         router.leaderChanged();
     }

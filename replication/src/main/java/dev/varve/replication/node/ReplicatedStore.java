@@ -183,7 +183,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 host.peers(),
                 host.turns(),
                 environment,
-                Math.max(2L * options.roundMillis(), options.electionMillis()),
+                2L * options.roundMillis(),
                 peers::leader,
                 // Also nodes without a replica forward to a shard. All nodes of a sharded cluster know its messages.
                 shard == 0 ? peers.statuses()::newestMessage : peer -> OptionalInt.of(MessageIds.SHARD_USERS),

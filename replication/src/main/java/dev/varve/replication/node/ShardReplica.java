@@ -64,7 +64,7 @@ public interface ShardReplica extends Replica {
 
     /**
      * Begins to transfer leadership. If the successor does not take over within an election timeout, this replica
-     * continues to lead. May wait for the lock of the Raft node, and for half an election timeout.
+     * continues to lead. May wait for the lock of the Raft node, and for up to 250 ms.
      *
      * @param node the successor; null for the most up-to-date one
      * @param reason completes "because", in the log and in the event

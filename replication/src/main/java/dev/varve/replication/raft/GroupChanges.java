@@ -222,7 +222,7 @@ public final class GroupChanges {
     /**
      * Transfers leadership to the given member, or to the most up-to-date one. Returns before the transfer has
      * happened. If the successor does not take over within an election timeout, this node continues to lead. May block
-     * for half an election timeout, while entries are in flight.
+     * for up to 250 ms, while entries are in flight.
      *
      * @param name the name of the successor, or null
      * @param reason completes "because", in the log and in the event

@@ -112,7 +112,7 @@ final class RaftNode extends VotingNode {
     /**
      * Lets the entries in flight be applied before the transfer begins. JRaft waits only until the successor has them,
      * and may then report their outcome as unknown. The write lock blocks new entries. A disk may hang, so the wait
-     * ends after half an election timeout.
+     * ends after half a round.
      *
      * <p>The successor stands for election when it gets the request, however late that is. So the lease ends first.
      */
@@ -120,8 +120,7 @@ final class RaftNode extends VotingNode {
     public Status transferLeadershipTo(PeerId successor) {
         writeLock.lock();
         try {
-            long end =
-                    ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(getOptions().getElectionTimeoutMs() / 2);
+            long end = ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(usual.roundMillis() / 2);
             while (mayTransfer() && hasEntriesInFlight() && end - ticker.nanos() > 0) {
                 LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
             }

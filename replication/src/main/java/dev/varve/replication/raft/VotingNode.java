@@ -51,9 +51,9 @@ abstract class VotingNode extends NodeImpl {
     final Log log;
     final VoteFile vote;
     final Ticker ticker;
+    final ReplicaOptions usual;
 
     private final ElectionHaste haste;
-    private final ReplicaOptions usual;
 
     /** When a leader's message last arrived, or the election timer was last restarted by this class. */
     private volatile long quietSinceNanos;
