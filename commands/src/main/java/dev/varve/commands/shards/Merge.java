@@ -31,11 +31,6 @@ public record Merge(int merged, int target, KeyRange targetRange, int source, Ke
                 : new KeyRange(sourceRange.start(), targetRange.end());
     }
 
-    /** Returns the other one of target and source. */
-    public int partnerOf(int shard) {
-        return shard == target ? source : target;
-    }
-
     /** Returns the range that the target or the source had before the merge. */
     public KeyRange formerRange(int shard) {
         return shard == target ? targetRange : sourceRange;

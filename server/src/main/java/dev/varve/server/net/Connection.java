@@ -266,12 +266,6 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         return unanswered;
     }
 
-    /** Returns whether an answer is the next one to be sent. */
-    @SuppressWarnings("ReferenceEquality")
-    public final boolean isNext(PendingAnswer answer) {
-        return unanswered.peek() == answer;
-    }
-
     /** The size of the answers that the socket has not taken yet. */
     public final long unsentBytes() {
         return Sockets.unsentBytes(channel);
