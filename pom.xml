@@ -81,6 +81,8 @@
     <netty.version>4.2.18.Final</netty.version>
     <palantir-java-format.version>2.103.0</palantir-java-format.version>
     <picocli.version>4.7.7</picocli.version>
+    <pitest.version>1.30.2</pitest.version>
+    <pitest-junit.version>1.2.3</pitest-junit.version>
     <progressbar.version>0.10.2</progressbar.version>
     <!-- What the classes that JRaft generated were made for. -->
     <protobuf.version>3.25.5</protobuf.version>
@@ -827,6 +829,39 @@
         <skipTests>true</skipTests>
         <excludedGroups></excludedGroups>
       </properties>
+    </profile>
+    <profile>
+      <!-- Mutation tests of the classes in -DtargetClasses. No suite runs them. -->
+      <id>mutations</id>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.pitest</groupId>
+            <artifactId>pitest-maven</artifactId>
+            <version>${pitest.version}</version>
+            <dependencies>
+              <dependency>
+                <groupId>org.pitest</groupId>
+                <artifactId>pitest-junit5-plugin</artifactId>
+                <version>${pitest-junit.version}</version>
+              </dependency>
+            </dependencies>
+            <configuration>
+              <!-- The modules that -am adds have none of the classes. -->
+              <failWhenNoMutations>false</failWhenNoMutations>
+              <outputFormats>HTML,CSV</outputFormats>
+            </configuration>
+            <executions>
+              <execution>
+                <phase>test-compile</phase>
+                <goals>
+                  <goal>mutationCoverage</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
     <profile>
       <!-- The launcher's build: no tests, no checks, a directory of its own. -->
