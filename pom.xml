@@ -64,34 +64,43 @@
     <varve.ordinary>true</varve.ordinary>
 
     <archunit.version>1.5.0</archunit.version>
+    <asm.version>9.11.1</asm.version>
     <assertj.version>3.27.7</assertj.version>
+    <!-- 2.61.7 retries a request whose token has expired, which S3RepositoryTest forbids. -->
     <aws-sdk.version>2.59.7</aws-sdk.version>
+    <commons-codec.version>1.23.0</commons-codec.version>
     <commons-compress.version>1.28.0</commons-compress.version>
+    <commons-io.version>2.22.0</commons-io.version>
+    <commons-lang3.version>3.22.0</commons-lang3.version>
+    <!-- JRaft is compiled against version 3, of whose interface version 4 removes parts. -->
+    <disruptor.version>3.4.4</disruptor.version>
+    <dropwizard-metrics.version>4.2.40</dropwizard-metrics.version>
     <errorprone.version>2.52.0</errorprone.version>
     <hash4j.version>0.31.0</hash4j.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
-    <jackson.version>3.2.4</jackson.version>
+    <jackson.version>3.3.1</jackson.version>
     <jazzer.version>0.30.0</jazzer.version>
-    <jline.version>4.5.0</jline.version>
+    <jctools.version>4.0.7</jctools.version>
+    <jline.version>4.6.0</jline.version>
     <jraft.version>1.4.1</jraft.version>
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
-    <logback.version>1.5.38</logback.version>
-    <lz4.version>1.13.0</lz4.version>
-    <netty.version>4.2.18.Final</netty.version>
+    <logback.version>1.6.10</logback.version>
+    <lz4.version>1.17.1</lz4.version>
+    <netty.version>4.2.22.Final</netty.version>
     <palantir-java-format.version>2.103.0</palantir-java-format.version>
     <picocli.version>4.7.7</picocli.version>
     <pitest.version>1.30.2</pitest.version>
     <pitest-junit.version>1.2.3</pitest-junit.version>
     <progressbar.version>0.10.2</progressbar.version>
-    <!-- What the classes that JRaft generated were made for. -->
+    <!-- JRaft's version. 3.25.9 only adds a warning about each message class that JRaft has generated. -->
     <protobuf.version>3.25.5</protobuf.version>
     <prometheus.version>1.10.0</prometheus.version>
     <slf4j.version>2.0.20</slf4j.version>
     <snakeyaml-engine.version>3.2</snakeyaml-engine.version>
     <tink.version>1.24.0</tink.version>
     <uplot.version>1.6.30</uplot.version>
-    <zstd.version>1.5.7-28</zstd.version>
+    <zstd.version>1.6.0-3</zstd.version>
   </properties>
 
   <dependencyManagement>
@@ -374,6 +383,43 @@
         <groupId>com.google.protobuf</groupId>
         <artifactId>protobuf-java</artifactId>
         <version>${protobuf.version}</version>
+      </dependency>
+
+      <!-- JRaft and Commons Compress would bring older versions of these. -->
+      <dependency>
+        <groupId>com.lmax</groupId>
+        <artifactId>disruptor</artifactId>
+        <version>${disruptor.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>commons-codec</groupId>
+        <artifactId>commons-codec</artifactId>
+        <version>${commons-codec.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>commons-io</groupId>
+        <artifactId>commons-io</artifactId>
+        <version>${commons-io.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.dropwizard.metrics</groupId>
+        <artifactId>metrics-core</artifactId>
+        <version>${dropwizard-metrics.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.commons</groupId>
+        <artifactId>commons-lang3</artifactId>
+        <version>${commons-lang3.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.jctools</groupId>
+        <artifactId>jctools-core</artifactId>
+        <version>${jctools.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.ow2.asm</groupId>
+        <artifactId>asm</artifactId>
+        <version>${asm.version}</version>
       </dependency>
 
       <!-- Tests -->

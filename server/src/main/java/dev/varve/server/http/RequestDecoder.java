@@ -160,7 +160,7 @@ final class RequestDecoder extends HttpRequestDecoder {
         }
         AsciiString name = super.splitHeaderName(line, start, length);
         if (HttpHeaderNames.CONTENT_LENGTH.contentEqualsIgnoreCase(name)) {
-            // For HTTP/1.0, Netty uses the first of several lengths and ignores the others.
+            // Netty checks this in the header section, but not in a trailer.
             if (lengthSeen) {
                 throw new IllegalArgumentException("There is more than one Content-Length.");
             }
