@@ -80,6 +80,7 @@ class FairBudgetTest {
         await(budget, ANN, 15);
         budget.release(EVE, 20);
         assertThat(granted).containsExactly("eve20", "ann15");
+        assertThat(budget.waiting()).as("only the large request").isOne();
     }
 
     @Test
@@ -137,6 +138,88 @@ class FairBudgetTest {
         budget.hurry(hurried, 50);
         assertThat(budget.tryOverdraw(ANN, 1, 50)).isFalse();
         assertThat(granted).containsExactly("eve20");
+    }
+
+    @Test
+    void aHurriedRequestLeavesTheQueueAndIsGrantedOnce() {
+        FairBudget budget = new FairBudget(100, 0);
+        budget.charge(ANN, 100);
+        FairBudget.Waiter hurried = await(budget, EVE, 20);
+        budget.hurry(hurried, 19);
+        assertThat(budget.waiting()).as("the overdraft is too small").isOne();
+
+        budget.hurry(hurried, 20);
+        assertThat(budget.waiting()).isZero();
+
+        budget.release(ANN, 100);
+        budget.hurry(hurried, 20);
+        assertThat(granted).containsExactly("eve20");
+        assertThat(budget.used()).isEqualTo(20);
+    }
+
+    @Test
+    void aHurriedRequestMakesWayForTheNext() {
+        FairBudget budget = new FairBudget(100, 0);
+        budget.limitBy(amount -> amount <= 10);
+        budget.charge(ANN, 30);
+        FairBudget.Waiter large = await(budget, BOB, 50);
+        await(budget, EVE, 10);
+        budget.hurry(large, 0);
+        assertThat(granted).containsExactly("bob50", "eve10");
+    }
+
+    @Test
+    void noRequestWaitsForTheLastingPart() {
+        FairBudget budget = new FairBudget(100, 0);
+        budget.charge(ANN, 30);
+        budget.setLasting(() -> 30);
+        assertThat(budget.tryTake(BOB, 101)).isFalse();
+        assertThat(budget.tryTake(BOB, 100)).isTrue();
+        assertThat(budget.tryTake(EVE, 1)).isFalse();
+    }
+
+    @Test
+    void theOuterLimitBeginsExactlyAfterAQuarter() {
+        FairBudget budget = new FairBudget(100, 0);
+        budget.limitBy(_ -> false);
+        budget.charge(ANN, 10);
+        assertThat(budget.tryTake(ANN, 15)).isTrue();
+        assertThat(budget.tryTake(ANN, 1)).isFalse();
+    }
+
+    @Test
+    void theReserveCountsAsUsedUntilItIsReturned() {
+        FairBudget budget = new FairBudget(100, 40);
+        budget.charge(EVE, 100);
+        assertThat(budget.tryTake(ANN, 20)).isTrue();
+        assertThat(budget.used()).isEqualTo(120);
+
+        budget.release(ANN, 20);
+        budget.release(EVE, 100);
+        assertThat(budget.used()).isZero();
+        assertThat(budget.heaviest()).isNull();
+    }
+
+    @Test
+    void aWaitingTenantMovesAheadWhenItReleases() {
+        FairBudget budget = new FairBudget(100, 0);
+        budget.charge(ANN, 40);
+        budget.charge(BOB, 60);
+        await(budget, ANN, 30);
+        await(budget, BOB, 30);
+        budget.release(BOB, 30);
+        assertThat(granted).containsExactly("bob30");
+        assertThat(budget.waiting()).isOne();
+    }
+
+    @Test
+    void aWaitingTenantStaysInTheQueueWhenItIsCharged() {
+        FairBudget budget = new FairBudget(100, 0);
+        budget.charge(BOB, 100);
+        await(budget, ANN, 30);
+        budget.charge(ANN, 10);
+        budget.release(BOB, 100);
+        assertThat(granted).containsExactly("ann30");
     }
 
     @Test
