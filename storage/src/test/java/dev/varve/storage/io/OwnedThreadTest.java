@@ -36,17 +36,23 @@ class OwnedThreadTest {
     }
 
     @Test
-    void itIsWokenFromItsPark() {
+    void itIsWokenFromItsPark() throws Exception {
         AtomicBoolean end = new AtomicBoolean();
+        CompletableFuture<Thread> started = new CompletableFuture<>();
         OwnedThread thread = new OwnedThread("varve-test", () -> {
+            started.complete(Thread.currentThread());
             while (!end.get()) {
                 LockSupport.park();
             }
         });
         thread.start();
+        Thread parked = started.get();
+        while (parked.getState() != Thread.State.WAITING) {
+            Thread.sleep(1);
+        }
         end.set(true);
         thread.wake();
-        thread.join();
+        parked.join(); // The timeout could not interrupt OwnedThread.join.
     }
 
     @Test
