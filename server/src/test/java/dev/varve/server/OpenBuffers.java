@@ -20,6 +20,11 @@ public final class OpenBuffers<T> extends ResourceLeakDetector<T> {
         super(type, samplingInterval);
     }
 
+    /** Netty also looks up this older signature, and logs an error if it is missing. */
+    public OpenBuffers(Class<?> type, int samplingInterval, long unusedMaxActive) {
+        this(type, samplingInterval);
+    }
+
     /** How many there are. */
     static long count() {
         return OPEN.get();
