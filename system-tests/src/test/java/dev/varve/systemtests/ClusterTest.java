@@ -152,6 +152,18 @@ class ClusterTest {
             cluster.node(away).start();
             assertThat(cluster.read(away, "missed 199")).isEqualTo("v");
 
+            // The same under load. The clients use only the leader, as behind a load balancer that checks /readyz.
+            ServerProcess serving = cluster.node(leader);
+            try (Acknowledgements writers = new Acknowledgements(
+                    Stream.generate(serving::client).limit(WRITERS).toList())) {
+                writers.await(WRITES_BETWEEN_KILLS, serving);
+                cluster.node(away).kill();
+                writers.await(WRITES_BETWEEN_KILLS, serving);
+                cluster.node(away).start();
+                assertThat(writers.defects()).isEmpty();
+            }
+            cluster.awaitCaughtUp();
+
             // The founder as well: it must not found another cluster when it has lost its disk.
             for (String wiped : List.of(away, "n1")) {
                 cluster.node(wiped).kill();
