@@ -11,6 +11,9 @@ import java.nio.ByteBuffer;
  * {@code Replica.requireLevel} with that level, and submits its command when the callback has received null. That
  * takes only a comparison once the cluster has the level.
  *
+ * <p>The levels up to {@link #VERSION_0_5} are released, and get no further meaning. A new or changed format needs a
+ * higher level.
+ *
  * <pre>
  * key   = 5:u8
  * value = level:u32     big-endian
@@ -43,7 +46,7 @@ public final class ClusterLevel {
     public static final int MORE_REDIS = 8;
 
     /**
-     * Allows the commands, rows and messages that version 0.4 does not know. It is the first level that a cluster can
+     * Allows the commands, rows and messages that version 0.5.0 has added. It is the first level that a cluster can
      * take after it has enabled shards, so a shard may have a lower level than its root.
      */
     public static final int VERSION_0_5 = 9;
