@@ -45,7 +45,7 @@ import org.junit.jupiter.params.provider.FieldSource;
 class ReleasedInterfaceTest {
 
     /** The versions that have a folder with what they added. */
-    static final List<String> VERSIONS = List.of("0.2.0", "0.3.0", "0.4.0");
+    static final List<String> VERSIONS = List.of("0.2.0", "0.3.0", "0.4.0", "0.5.0");
 
     private static ServerProcess server;
     private static int redisPort;

@@ -8,16 +8,21 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.RequestId;
 import dev.varve.commands.operations.EncodedOperation.Decoder;
 import dev.varve.replication.messages.CommandCodec;
+import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.messages.SampleCommand;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.HexFormat;
 import org.junit.jupiter.api.Test;
 
 /**
  * Messages of nodes of the first released version, byte by byte. The present version reads them, and what it sends
  * itself begins with the same bytes: an older node ignores what stands behind them.
+ *
+ * <p>The golden files of {@code replication}, {@code sharding} and {@code service} have the bytes of later messages.
  */
 class ReleasedMessagesTest {
 
@@ -34,6 +39,16 @@ class ReleasedMessagesTest {
         assertThat(CommandCodec.decode(bytes(released), Decoder.NONE))
                 .usingRecursiveComparison()
                 .isEqualTo(new CommandCodec.Forwarded(5, command));
+    }
+
+    /** The list has the messages of all released versions. A number may never leave it, or get another meaning. */
+    @Test
+    void messagesKeepTheirNumbers() throws Exception {
+        for (String line : Files.readAllLines(Path.of("src/test/resources/released/messages.txt"))) {
+            String name = line.substring(line.indexOf(' ') + 1);
+            assertThat(MessageIds.class.getField(name).getInt(null) + " " + name)
+                    .isEqualTo(line);
+        }
     }
 
     @Test
