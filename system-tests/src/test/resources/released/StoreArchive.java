@@ -54,9 +54,13 @@ final class StoreArchive {
         lists.remove(list);
     }
 
-    /** Copies all lists, as they are now, into a folder of the archive. */
+    /** Copies the lists outside of folders, as they are now, into a folder of the archive. */
     synchronized void copyTo(String folder) {
-        Map.copyOf(lists).forEach((name, lines) -> lists.put(folder + name, List.copyOf(lines)));
+        Map.copyOf(lists).forEach((name, lines) -> {
+            if (!name.contains("/")) {
+                lists.put(folder + name, List.copyOf(lines));
+            }
+        });
         addKeys(folder + "keys");
     }
 

@@ -38,7 +38,11 @@ final class WriteEmbedded020 {
 
     /** @param main this class, or that of a later version */
     static void write(Path archive, Class<?> main) throws Exception {
-        Path directory = Files.createTempDirectory("varve-released");
+        write(archive, main, Files.createTempDirectory("varve-released"), new StoreArchive());
+    }
+
+    /** Continues the store in the folder {@code embedded} of a directory, which has what the lists say. */
+    static void write(Path archive, Class<?> main, Path directory, StoreArchive lists) throws Exception {
         Process program = new ProcessBuilder(
                         ProcessHandle.current().info().command().orElseThrow(),
                         "--enable-native-access=ALL-UNNAMED",
@@ -48,7 +52,6 @@ final class WriteEmbedded020 {
                         directory.resolve("embedded").toString())
                 .redirectError(ProcessBuilder.Redirect.INHERIT)
                 .start();
-        StoreArchive lists = new StoreArchive();
         try (BufferedReader lines = program.inputReader(UTF_8)) {
             for (String line = lines.readLine(); line != null; line = lines.readLine()) {
                 List<String> words = List.of(line.split(" "));

@@ -1,14 +1,12 @@
 import java.io.IOException;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.regex.Pattern;
 
 /**
  * Gives the three nodes of {@link WriteStores040} three shards. Many of their writes then span shards. A fourth shard
@@ -32,51 +30,24 @@ final class WriteShards040 extends WriteStores040 {
     private static final String LAST_SPLIT = "/v1/shards/split?key=second/2";
     private static final int LAST_CHILD = 4;
     private static final int PAIRS = 24;
-    private static final Pattern DONE = Pattern.compile("\"step\":\"done\"");
 
+    private final ShardOperator shards = new ShardOperator(this);
     private final CountDownLatch splitIsNear = new CountDownLatch(1);
     private final CountDownLatch pairsRun = new CountDownLatch(PAIRS);
     private boolean killsInSplit;
-    private int jobs;
-    private Path directory;
 
     WriteShards040(String varve, int port) {
         super(varve, port, THREE);
-    }
-
-    @Override
-    void start(Path directory) throws IOException, InterruptedException {
-        this.directory = directory;
-        super.start(directory);
     }
 
     /** The shards come before most of the data. Otherwise the archive would have these once for each split. */
     @Override
     void load(String phase, boolean last) throws Exception {
         if (phase.equals("first")) {
-            job("/v1/shards/enable?replicas=3&confirm=true&paused=true");
-            expect(204, admin, "PUT", "/v1/shards/kept?prefix=quota/", "");
-            for (String key : BOUNDARIES) {
-                job("/v1/shards/split?key=" + key);
-            }
+            shards.enable(BOUNDARIES);
         }
         killsInSplit = last;
         super.load(phase, last);
-    }
-
-    private void job(String target) throws Exception {
-        begin(target);
-        int number = ++jobs;
-        await(target, () -> DONE.matcher(expect(200, admin, "GET", "/v1/shards", "")).results().count() == number);
-    }
-
-    /** A split is refused while a replica is behind. */
-    private void begin(String target) throws Exception {
-        await(target, () -> {
-            HttpResponse<String> answer = send(0, admin, "", "POST", target, "");
-            require(answer.statusCode() < 300 || answer.statusCode() == 503, answer + answer.body());
-            return answer.statusCode() < 300;
-        });
     }
 
     @Override
@@ -88,7 +59,7 @@ final class WriteShards040 extends WriteStores040 {
                 writers.add(() -> incrementPair(number));
             }
         } else if (phase.equals("second")) {
-            job(LAST_SPLIT);
+            shards.run(LAST_SPLIT);
         }
         return writers;
     }
@@ -131,7 +102,7 @@ final class WriteShards040 extends WriteStores040 {
         if (killsInSplit) {
             splitIsNear.countDown();
             require(pairsRun.await(2, TimeUnit.MINUTES), "the writers of pairs do not advance");
-            begin(LAST_SPLIT);
+            shards.begin(LAST_SPLIT);
             long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(2);
             while (nodes.stream().noneMatch(this::hasLinked)) {
                 require(System.nanoTime() - deadline < 0, "the split does not advance");
@@ -141,7 +112,7 @@ final class WriteShards040 extends WriteStores040 {
     }
 
     private boolean hasLinked(String node) {
-        return Files.exists(directory.resolve(node + "/data/shards/" + LAST_CHILD));
+        return Files.exists(shards.folder(node, LAST_CHILD));
     }
 
     @Override
@@ -150,17 +121,8 @@ final class WriteShards040 extends WriteStores040 {
         splitIsNear.countDown();
     }
 
-    /** A write across all shards has a higher revision than their earlier writes. */
     @Override
     String newestRevision() throws Exception {
-        List<String> puts = new ArrayList<>();
-        for (String key : List.of("!moment", "moment", "second/moment", "~moment")) {
-            puts.add("{\"put\":{\"key\":\"%s\",\"value\":\"now\"}}".formatted(key));
-            stored(key, "now");
-        }
-        String batch = "{\"do\":[" + String.join(",", puts) + "]}";
-        HttpResponse<String> answer = send(0, admin, "", "POST", "/v1/batch", batch);
-        require(answer.statusCode() == 200, answer + answer.body());
-        return answer.headers().firstValue("Varve-Revision").orElseThrow();
+        return shards.writeAcross(List.of("!moment", "moment", "second/moment", "~moment"), "now");
     }
 }

@@ -57,6 +57,9 @@ class WriteStores020 {
     String admin = "";
     volatile boolean killed;
 
+    /** Has a folder for each node, from the start on. */
+    Path home;
+
     /** The nodes have consecutive ports: for HTTP, then for each other, then for Redis clients. */
     WriteStores020(String varve, int port, List<String> nodes) {
         this.varve = varve;
@@ -114,6 +117,7 @@ class WriteStores020 {
     }
 
     void start(Path directory) throws IOException, InterruptedException {
+        home = directory;
         processes.clear();
         for (int i = 0; i < nodes.size(); i++) {
             List<String> command = new ArrayList<>(List.of(varve, "server", "--memory=40MiB", "--log-level=warn"));

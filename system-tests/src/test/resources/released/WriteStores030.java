@@ -143,6 +143,7 @@ class WriteStores030 extends WriteStores020 {
             Thread.sleep((OVERDUE_SECONDS + 1) * 1000L);
             noteMoment(backup);
             lists.copyTo("earlier/");
+            furtherMoments(backup);
             load("third", false);
             expect(204, admin, "DELETE", "/v1/keys?prefix=second/large", "");
             stored("second/large", null);
@@ -159,6 +160,9 @@ class WriteStores030 extends WriteStores020 {
         lists.pack(archive, directory);
     }
 
+    /** Lets a later version do more between the earlier and the newest moment of a repository. */
+    void furtherMoments(Process backup) throws Exception {}
+
     /** Returns a revision that no write so far exceeds. */
     String newestRevision() throws Exception {
         return send(0, admin, "", "GET", "/v1/key?key=first/late", "")
@@ -167,7 +171,7 @@ class WriteStores030 extends WriteStores020 {
                 .orElseThrow();
     }
 
-    private void noteMoment(Process backup) throws Exception {
+    void noteMoment(Process backup) throws Exception {
         String revision = newestRevision();
         lists.clear("moment");
         lists.add("moment", revision + " " + Instant.now());
@@ -190,7 +194,9 @@ class WriteStores030 extends WriteStores020 {
 
     RedisConnection connect(int node) throws IOException {
         RedisConnection redis = new RedisConnection(redisPort(node));
-        call(redis, "AUTH", admin);
+        if (!admin.isEmpty()) {
+            call(redis, "AUTH", admin);
+        }
         return redis;
     }
 

@@ -40,13 +40,9 @@ class WriteStores040 extends WriteStores030 {
 
     public static void main(String[] arguments) throws Exception {
         String varve = arguments[0];
-        Path target = Files.createDirectories(Path.of(arguments[1]));
         int port = Integer.parseInt(arguments[2]);
-        List<String> names = arguments.length > 3
-                ? List.of(arguments).subList(3, arguments.length)
-                : List.of("server", "cluster", "shards", "repository", "embedded");
-        for (String name : names) {
-            Path archive = target.resolve(name + ".zip");
+        for (String name : names(arguments)) {
+            Path archive = archive(arguments, name);
             switch (name) {
                 case "server" -> new WriteStores040(varve, port, List.of("server")).write(archive);
                 case "cluster" -> new WriteStores040(varve, port, THREE).write(archive);
@@ -56,6 +52,17 @@ class WriteStores040 extends WriteStores030 {
                 default -> throw new IllegalArgumentException("there is no archive " + name);
             }
         }
+    }
+
+    /** Returns the archives that the arguments of {@code write-stores} ask for. */
+    static List<String> names(String[] arguments) {
+        return arguments.length > 3
+                ? List.of(arguments).subList(3, arguments.length)
+                : List.of("server", "cluster", "shards", "repository", "embedded");
+    }
+
+    static Path archive(String[] arguments, String name) throws IOException {
+        return Files.createDirectories(Path.of(arguments[1])).resolve(name + ".zip");
     }
 
     @Override
@@ -99,7 +106,7 @@ class WriteStores040 extends WriteStores030 {
         }
     }
 
-    private void fill(String key) throws Exception {
+    void fill(String key) throws Exception {
         String value = new String(StoreArchive.value(1, 300_000), ISO_8859_1);
         expect(204, admin, "PUT", "/v1/key?key=" + key, value);
         stored(key, value);

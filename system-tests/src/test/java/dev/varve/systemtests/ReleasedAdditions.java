@@ -10,12 +10,18 @@ import dev.varve.protocol.ShownKey;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.regex.Pattern;
+import org.assertj.core.groups.Tuple;
 
 /**
  * Checks what {@code WriteStores040} has stored besides keys: the deadlines of fields, functions, quotas and the
- * setting of keyspace events. The checks leave no change behind.
+ * setting of keyspace events. {@code WriteStores050} adds a quota, released entries of streams, and the revisions of
+ * chunked strings. The checks leave no change behind.
  */
 final class ReleasedAdditions {
 
@@ -34,13 +40,32 @@ final class ReleasedAdditions {
                     .isEqualTo(Long.parseLong(fields[2]));
         }
         checkFunctions(redis);
-        checkQuotas(server, client, redis);
+        List<Tuple> quotas = new ArrayList<>(List.of(
+                tuple(ShownKey.of("quota/cache/"), 2_000_000_000L, QuotaList.EVICT),
+                tuple(ShownKey.of("quota/full/"), 1L << 20, QuotaList.REFUSE)));
+        if (!archive.chunked().isEmpty()) {
+            quotas.add(tuple(ShownKey.of("quota/expiring/"), 3_000_000_000L, QuotaList.EVICT_EXPIRING));
+            checkLevel9(client, redis, archive.chunked());
+        }
+        checkQuotas(server, client, redis, quotas);
         assertThat(redis.call("CONFIG", "GET", "notify-keyspace-events"))
                 .isEqualTo("[\"notify-keyspace-events\", \"hE\"]");
         await(server, redis, "[\"stays\", \"value\"]", "HGETALL", "fields/some");
         await(server, redis, ":0", "EXISTS", "fields/all");
         assertThat(redis.call("LRANGE", "moved/list", "0", "-1")).isEqualTo("[\"a\", \"b\"]");
         assertThat(redis.call("HGETALL", "moved/hash")).isEqualTo("[\"dated\", \"1\", \"plain\", \"2\"]");
+    }
+
+    /** A merge must keep the revisions of the keys that it copies. */
+    private static void checkLevel9(VarveClient client, RedisConnection redis, Map<String, String> revisions)
+            throws IOException {
+        revisions.forEach(
+                (key, revision) -> assertThat(Objects.requireNonNull(client.getEntry(key.getBytes(ISO_8859_1)))
+                                .revision())
+                        .as("revision of %s", key)
+                        .endsWith("-" + revision));
+        assertThat(redis.call("XPENDING", "types/first/0/released-stream", "billing", "-", "+", "9"))
+                .startsWith("[[\"1-1\", \"\", :-1, :1], [\"2-1\", \"\", :-1, :0], [\"4-1\", \"ann\", ");
     }
 
     private static void checkFunctions(RedisConnection redis) throws IOException {
@@ -54,17 +79,15 @@ final class ReleasedAdditions {
         assertThat(redis.call("FCALL_RO", "peek", "1", "types/second/0/visits")).isEqualTo("\"5\"");
     }
 
-    private static void checkQuotas(ServerProcess server, VarveClient client, RedisConnection redis)
-            throws IOException {
+    private static void checkQuotas(
+            ServerProcess server, VarveClient client, RedisConnection redis, List<Tuple> expected) throws IOException {
         server.await(
                 "the quotas are counted",
                 PAUSE,
                 () -> quotas(client).quotas().stream().allMatch(quota -> quota.counted() && quota.keys() > 0));
         assertThat(quotas(client).quotas())
                 .extracting(QuotaList.Item::prefix, QuotaList.Item::maxBytes, QuotaList.Item::whenFull)
-                .containsExactlyInAnyOrder(
-                        tuple(ShownKey.of("quota/cache/"), 2_000_000_000L, QuotaList.EVICT),
-                        tuple(ShownKey.of("quota/full/"), 1L << 20, QuotaList.REFUSE));
+                .containsExactlyInAnyOrderElementsOf(expected);
         assertThat(redis.call("SET", "quota/full/more", "value")).startsWith("-OOM");
     }
 

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.embedded.EmbeddedStore;
 import dev.varve.storage.Cursor;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
@@ -22,7 +23,9 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.zip.CRC32C;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
@@ -104,6 +107,22 @@ record ReleasedArchive(Path directory) {
         return deadlines;
     }
 
+    /** Returns the number of the revision of each chunked string, by its key. Stores before 0.5.0 have none. */
+    Map<String, String> chunked() throws IOException {
+        return Files.exists(directory.resolve("chunked"))
+                ? list("chunked", " ").stream().collect(Collectors.toMap(fields -> fields[0], fields -> fields[1]))
+                : Map.of();
+    }
+
+    /** Returns the listed keys that a store does not show, in hexadecimal. A plain store reads no chunked string. */
+    Set<String> hiddenBy(Store store) throws IOException {
+        return store instanceof EmbeddedStore
+                ? Set.of()
+                : chunked().keySet().stream()
+                        .map(key -> HexFormat.of().formatHex(key.getBytes(UTF_8)))
+                        .collect(Collectors.toSet());
+    }
+
     /** See {@link #checkContents(Map, boolean)}. */
     void checkContents(Store store, boolean again) throws IOException {
         Map<String, byte[]> entries = new HashMap<>();
@@ -112,7 +131,7 @@ record ReleasedArchive(Path directory) {
                 entries.put(HexFormat.of().formatHex(cursor.key()), cursor.value());
             }
         }
-        checkContents(entries, again);
+        checkContents(entries, again, hiddenBy(store));
     }
 
     /**
@@ -122,6 +141,10 @@ record ReleasedArchive(Path directory) {
      * @param again whether the test has added {@link #NEW} before it opened the store this time
      */
     void checkContents(Map<String, byte[]> entries, boolean again) throws IOException {
+        checkContents(entries, again, Set.of());
+    }
+
+    private void checkContents(Map<String, byte[]> entries, boolean again, Set<String> hidden) throws IOException {
         Map<String, byte[]> found = new TreeMap<>(entries);
         byte[] added = found.remove(HexFormat.of().formatHex(NEW));
         if (again) {
@@ -131,7 +154,10 @@ record ReleasedArchive(Path directory) {
             byte[] value = found.remove(fields[0]);
             assertThat(value == null ? "none" : summary(value))
                     .as(() -> new String(HexFormat.of().parseHex(fields[0]), UTF_8))
-                    .isIn(Arrays.asList(fields).subList(1, fields.length));
+                    .isIn(
+                            hidden.contains(fields[0])
+                                    ? List.of("none")
+                                    : Arrays.asList(fields).subList(1, fields.length));
         }
         assertThat(found.keySet()).as("keys that nobody wrote").isEmpty();
     }

@@ -110,10 +110,11 @@ abstract class ReleasedStoresContract {
     /** Keys that got their deadline from a {@code WriteBatch} must be there, also if it has passed. */
     private static void check(Store store, ReleasedArchive archive, boolean again) throws IOException {
         archive.checkContents(store, again);
-        archive.deadlines()
-                .forEach((key, deadline) -> assertThat(
-                                store.find(HexFormat.of().parseHex(key)).deadlineMicros())
-                        .as(() -> "deadline of " + new String(HexFormat.of().parseHex(key), UTF_8))
-                        .isEqualTo(deadline));
+        Map<String, Long> deadlines = archive.deadlines();
+        deadlines.keySet().removeAll(archive.hiddenBy(store));
+        deadlines.forEach((key, deadline) -> assertThat(
+                        store.find(HexFormat.of().parseHex(key)).deadlineMicros())
+                .as(() -> "deadline of " + new String(HexFormat.of().parseHex(key), UTF_8))
+                .isEqualTo(deadline));
     }
 }
