@@ -28,6 +28,7 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -69,7 +70,7 @@ import org.junit.jupiter.api.io.TempDir;
  * <p>From 0.3.0 on, a {@link JobQueue} through each node also uses collections, scripts, channels and blocked pops.
  *
  * <p>From 0.4.0 on, each mix of versions also changes a library of functions, a quota and a field that expires. It
- * invites and removes a node, and compares the replicas.
+ * invites and removes a node, and compares the replicas. From 0.5.0 on, it uploads and edits a chunked string.
  *
  * <p>A cluster of 0.4.0 or later must keep its level without {@code --max-level}. Earlier ones get that option.
  *
@@ -81,9 +82,12 @@ import org.junit.jupiter.api.io.TempDir;
  * upgrade. Each restarted node then also leads a shard, and mixed versions split further shards. With an earlier
  * version, shards must be refused while a node is too old, and are enabled at the end.
  *
- * <p>A cluster that had shards keeps its level, although they are small and the balancer runs. A merge is refused while
- * one node is old. Afterwards it works, and raises the level. {@code backup run} of the older version archives the
- * upgrade and the way back, and that of the present version continues its repository. Both parts must restore.
+ * <p>A cluster of 0.4.0 that had shards keeps its level, although they are small and the balancer runs. A merge is
+ * refused while one node is old. Afterwards it works, and raises the level. From 0.5.0 on, mixed versions merge shards,
+ * once under an old and once under an upgraded leader of the root, and delete the retired ones.
+ *
+ * <p>If the cluster had shards, {@code backup run} of the older version archives the upgrade and the way back, and that
+ * of the present version continues its repository. Both parts must restore.
  */
 @Tag("proof")
 @EnabledIfSystemProperty(named = TwoVersions.OLDER, matches = ".+")
@@ -92,6 +96,7 @@ class RollingUpgradeTest {
     private static final Duration PATIENCE = Duration.ofSeconds(Program.PATIENCE_SECONDS);
     private static final Duration PAUSE = Duration.ofMillis(100);
     private static final int WRITES_PER_STAGE = 5;
+    private static final int UPLOAD_BYTES = (8 << 20) + 1;
     private static final String LAST_KEY = "app/last";
     private static final String HOT = "hot";
     private static final boolean SHARDS = Boolean.getBoolean("varve.upgrade.shards");
@@ -229,6 +234,9 @@ class RollingUpgradeTest {
             }
             for (String name : NAMES) {
                 restart(name, false);
+                if (isSharded && olderMerges() && name.equals(NAMES.getFirst())) {
+                    mergeAt(LATER_BOUNDARIES.getFirst());
+                }
             }
             Moment lastOlder = shardsFirst ? upgradeArchiver() : Moment.LATEST;
             upgradeForGood();
@@ -268,6 +276,11 @@ class RollingUpgradeTest {
         return olderLevel >= ClusterLevel.MORE_REDIS;
     }
 
+    /** The version that has brought merges has also brought chunked strings. */
+    private boolean olderMerges() {
+        return olderLevel >= ClusterLevel.VERSION_0_5;
+    }
+
     private void restart(String name, boolean upgrade) throws Exception {
         System.out.println((upgrade ? "Upgrading " : "Taking back ") + name);
         stopUnderLoad(name);
@@ -291,6 +304,9 @@ class RollingUpgradeTest {
         if (olderHasShards()) {
             changeLibraryAndQuota(name);
             changeMembersAndCompare(next(name));
+        }
+        if (olderMerges()) {
+            changeChunkedString(next(name));
         }
         assertThat(level()).as("the level, which must allow the way back").isEqualTo(olderLevel);
     }
@@ -329,6 +345,9 @@ class RollingUpgradeTest {
         for (String name : NAMES) {
             if (SHARDS && !olderHasShards() && name.equals(NAMES.getLast())) {
                 checkThatShardsAreRefused(name);
+            } else if (isSharded && olderMerges() && name.equals(NAMES.getLast())) {
+                awaitLeader("n1");
+                mergeAt(LATER_BOUNDARIES.get(1));
             } else if (isSharded && name.equals(NAMES.getLast())) {
                 checkThatMergesAreRefused(name);
             }
@@ -387,27 +406,44 @@ class RollingUpgradeTest {
                 queues.stream().map(JobQueue::subscriptions).toList();
         try (VarveClient admin = client("n2", adminSecret)) {
             ShardChanges shards = new ShardChanges(admin, cluster.node("n2"));
-            await("n2", "the balancer says that its merges wait for the level", () -> {
-                ShardStatus.Balancer balancer = shards.status().balancer();
-                return balancer != null
-                        && balancer.obstacles().stream()
-                                .anyMatch(each -> each.cause().equals(ShardStatus.Obstacle.LEVEL));
-            });
-            assertThat(shards.status().jobs()).noneMatch(job -> job.kind().equals("merge"));
-            assertThat(level()).as("the level before the first merge").isEqualTo(olderLevel);
-            admin.change("POST", "/v1/shards/balancer?paused=true"); // It would merge all shards of the older version.
-            int before = shards.status().shards().size();
-            for (String key : BOUNDARIES.subList(0, 2)) {
-                System.out.println("Merging at " + key);
-                pace.underLoad(() -> shards.merge(key));
-                awaitWrites();
+            if (!olderMerges()) {
+                checkThatMergesWaitForTheLevel(shards);
             }
-            assertThat(shards.status().shards()).hasSize(before - 2);
+            admin.change("POST", "/v1/shards/balancer?paused=true"); // It would merge all shards of the older version.
         }
+        BOUNDARIES.subList(0, 2).forEach(this::mergeAt);
         assertThat(level()).isGreaterThanOrEqualTo(ClusterLevel.VERSION_0_5);
         assertThat(queues.stream().map(JobQueue::subscriptions))
                 .as("connections of the subscribers")
                 .containsExactlyElementsOf(subscriptions);
+    }
+
+    private void checkThatMergesWaitForTheLevel(ShardChanges shards) {
+        await("n2", "the balancer says that its merges wait for the level", () -> {
+            ShardStatus.Balancer balancer = shards.status().balancer();
+            return balancer != null
+                    && balancer.obstacles().stream()
+                            .anyMatch(each -> each.cause().equals(ShardStatus.Obstacle.LEVEL));
+        });
+        assertThat(shards.status().jobs()).noneMatch(job -> job.kind().equals("merge"));
+        assertThat(level()).as("the level before the first merge").isEqualTo(olderLevel);
+    }
+
+    private void mergeAt(String key) {
+        System.out.println("Merging at " + key);
+        try (VarveClient admin = client("n2", adminSecret)) {
+            ShardChanges shards = new ShardChanges(admin, cluster.node("n2"));
+            int before = shards.status().shards().size();
+            pace.underLoad(() -> shards.merge(key));
+            awaitWrites();
+            assertThat(shards.status().shards()).hasSize(before - 1);
+            if (olderMerges()) {
+                await(
+                        "n2",
+                        "the retired shards are deleted",
+                        () -> shards.status().retired().isEmpty());
+            }
+        }
     }
 
     /** Replaces the older archiver by the present one. Returns the last moment that the older one has stored. */
@@ -499,6 +535,25 @@ class RollingUpgradeTest {
         }
         for (String name : NAMES) {
             callUntil(name, "+OK", "SET", "quota/more", version);
+        }
+    }
+
+    /** Uploads a string through one node. Each node then edits it, and the next one must return the result. */
+    private void changeChunkedString(String through) throws IOException {
+        byte[] value = new byte[UPLOAD_BYTES];
+        Arrays.fill(value, 0, 100_000, (byte) libraries); // It differs from the last upload. Zeros need no chunks.
+        try (VarveClient admin = client(through, adminSecret)) {
+            admin.put(bytes("chunked"), value);
+        }
+        for (String name : NAMES) {
+            int offset = NAMES.indexOf(name) * 1_000_000;
+            callUntil(name, ":" + UPLOAD_BYTES, "SETRANGE", "chunked", Integer.toString(offset), "x");
+            value[offset] = 'x';
+            try (VarveClient admin = client(next(name), adminSecret)) {
+                assertThat(Arrays.mismatch(admin.get(bytes("chunked")), value))
+                        .as("the first wrong byte after the edit through %s", name)
+                        .isEqualTo(-1);
+            }
         }
     }
 
