@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param jobs the running jobs, and the last ones that have ended, by their numbers
  * @param balancer null without shards
  * @param retired the shards that a merge has retired, and that are not deleted yet
+ * @param gaps the ranges that have no shard, in the order of their keys. Servers up to 0.5.0 report none
  */
 public record ShardStatus(
         int replicas,
@@ -22,7 +23,8 @@ public record ShardStatus(
         List<ShardJob> jobs,
         List<Node> nodes,
         @Nullable Balancer balancer,
-        List<Retired> retired) {
+        List<Retired> retired,
+        List<Gap> gaps) {
 
     public ShardStatus {
         shards = List.copyOf(shards);
@@ -30,6 +32,19 @@ public record ShardStatus(
         jobs = List.copyOf(jobs);
         nodes = List.copyOf(nodes);
         retired = List.copyOf(retired);
+        gaps = List.copyOf(gaps);
+    }
+
+    /** Creates a status without gaps. */
+    public ShardStatus(
+            int replicas,
+            List<Shard> shards,
+            List<ShownKey> kept,
+            List<ShardJob> jobs,
+            List<Node> nodes,
+            @Nullable Balancer balancer,
+            List<Retired> retired) {
+        this(replicas, shards, kept, jobs, nodes, balancer, retired, List.of());
     }
 
     /** Creates a status without retired shards. */
@@ -169,6 +184,57 @@ public record ShardStatus(
 
         private static Retired read(JsonFields json) {
             return new Retired(Shard.read(json), (int) json.number("mergedInto"), json.optionalText("note"));
+        }
+    }
+
+    /**
+     * A range of keys that has no shard. Requests for its keys fail.
+     *
+     * @param start its first key; null if it has no lower bound
+     * @param end the first key of the next shard; null if it has no upper bound
+     * @param previous the shard that ends at {@code start}, or null
+     * @param next the shard that begins at {@code end}, or null
+     * @param retired the newest retired shard that had keys of the range; null if there is none
+     */
+    public record Gap(
+            @Nullable ShownKey start,
+            @Nullable ShownKey end,
+            @Nullable Integer previous,
+            @Nullable Integer next,
+            @Nullable Integer retired) {
+
+        /** Names the range without a key, such as "between shard 1 and shard 4". Empty if it has all keys. */
+        public String position() {
+            if (previous == null) {
+                return next == null ? "" : "before shard " + next;
+            }
+            return next == null ? "after shard " + previous : "between shard " + previous + " and shard " + next;
+        }
+
+        private Gap shownIf(Predicate<byte[]> readable) {
+            return new Gap(
+                    start == null ? null : start.shownIf(readable),
+                    end == null ? null : end.shownIf(readable),
+                    previous,
+                    next,
+                    retired);
+        }
+
+        private void write(JsonWriter json) {
+            json.object("start", start, (key, fields) -> key.write("key", fields));
+            json.object("end", end, (key, fields) -> key.write("key", fields));
+            json.number("previous", previous);
+            json.number("next", next);
+            json.number("retired", retired);
+        }
+
+        private static Gap read(JsonFields json) {
+            return new Gap(
+                    json.optionalObject("start", fields -> ShownKey.read("key", fields)),
+                    json.optionalObject("end", fields -> ShownKey.read("key", fields)),
+                    json.optionalInt("previous"),
+                    json.optionalInt("next"),
+                    json.optionalInt("retired"));
         }
     }
 
@@ -385,6 +451,11 @@ public record ShardStatus(
         }
     }
 
+    /** Returns whether each key has a shard, and each shard {@linkplain Shard#isWhole is whole}. */
+    public boolean isWhole() {
+        return gaps.isEmpty() && shards.stream().allMatch(Shard::isWhole);
+    }
+
     /** Returns the node with a name, or null. */
     public @Nullable Node node(String name) {
         return nodes.stream().filter(node -> node.name.equals(name)).findFirst().orElse(null);
@@ -411,7 +482,8 @@ public record ShardStatus(
                 balancer,
                 retired.stream()
                         .map(old -> new Retired(old.shard.shownIf(readable), old.mergedInto, old.note))
-                        .toList());
+                        .toList(),
+                gaps.stream().map(gap -> gap.shownIf(readable)).toList());
     }
 
     public String toJson() {
@@ -423,6 +495,7 @@ public record ShardStatus(
             json.objects("nodes", nodes, Node::write);
             json.object("balancer", balancer, Balancer::write);
             json.objects("retired", retired, Retired::write);
+            json.objects("gaps", gaps, Gap::write);
         });
     }
 
@@ -436,6 +509,7 @@ public record ShardStatus(
                 json.objects("jobs", ShardJob::read),
                 json.objects("nodes", Node::read),
                 json.optionalObject("balancer", Balancer::read),
-                json.objects("retired", Retired::read));
+                json.objects("retired", Retired::read),
+                json.objects("gaps", Gap::read));
     }
 }

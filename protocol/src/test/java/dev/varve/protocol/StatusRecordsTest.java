@@ -166,7 +166,10 @@ class StatusRecordsTest {
                         2,
                         List.of(new ShardStatus.Obstacle("size", ShardStatus.Obstacle.NO_ROOM, 1, "a", "full"))),
                 List.of(new ShardStatus.Retired(
-                        new ShardStatus.Shard(4, foreign, null, "a", 1, 1, replicas), 5, "why")));
+                        new ShardStatus.Shard(4, foreign, null, "a", 1, 1, replicas), 5, "why")),
+                List.of(
+                        new ShardStatus.Gap(foreign, null, 2, null, 4),
+                        new ShardStatus.Gap(null, foreign, null, 1, null)));
 
         assertThat(ShardStatus.parse(status.toJson())).isEqualTo(status);
         ShardStatus shown = status.shownIf(key -> key[0] == 'a');

@@ -28,7 +28,7 @@ import picocli.CommandLine.Mixin;
             "The information comes from the first server of --url that answers. -o json prints the answer"
                     + " of /v1/cluster.",
             "Exit code 1: there is no leader, a node is not reachable or not a member yet, or a certificate has expired."
-                    + " With shards also if one has no leader, or a replica is lost."
+                    + " With shards also if 'varve shards list' exits with 1."
         })
 public final class ClusterStatusCommand implements Callable<Integer> {
 
@@ -64,7 +64,7 @@ public final class ClusterStatusCommand implements Callable<Integer> {
         } else {
             console.println(page.strip());
         }
-        boolean wholeShards = shards == null || shards.shards().stream().allMatch(ShardStatus.Shard::isWhole);
+        boolean wholeShards = shards == null || shards.isWhole();
         return isWhole(status) && wholeShards && expired(status).isEmpty() ? ExitCode.OK : ExitCode.FAILED;
     }
 

@@ -22,7 +22,7 @@ import picocli.CommandLine.Mixin;
             "It also shows pins, retired shards, and the reasons for the balancer's last splits and merges.",
             "DATA estimates the live keys and values. FILES is the disk space of a replica, which shrinks later.",
             "Keys that the user may not read are hidden. -o json prints the answer of /v1/shards.",
-            "Exit code 1: a shard has no leader, or a replica is lost."
+            "Exit code 1: a range has no shard, a shard has no leader, or a replica does not run."
         })
 final class ShardListCommand implements Callable<Integer> {
 
@@ -53,6 +53,6 @@ final class ShardListCommand implements Callable<Integer> {
         if (lines.isEmpty()) {
             console.println("There are no shards: each node holds all data. See 'varve help shards enable'.");
         }
-        return status.shards().stream().allMatch(ShardStatus.Shard::isWhole) ? ExitCode.OK : ExitCode.FAILED;
+        return status.isWhole() ? ExitCode.OK : ExitCode.FAILED;
     }
 }

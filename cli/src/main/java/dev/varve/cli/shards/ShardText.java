@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.Gatherers;
+import org.jspecify.annotations.Nullable;
 
 /** Shards and jobs as lines for people. Keys and the texts of servers are escaped. */
 public final class ShardText {
@@ -106,12 +107,13 @@ public final class ShardText {
         return replica.isLost() ? "!" : replica.state().equals("leaving") ? "-" : "+";
     }
 
-    /** Returns a line for each shard without a leader, each silent node, and each other replica in trouble. */
+    /** Returns a line for each silent node, each gap, each shard without a leader, and each other replica in trouble. */
     public static List<String> problems(ShardStatus status) {
         List<String> lines = new ArrayList<>();
         status.nodes().stream()
                 .filter(node -> !node.answers())
                 .forEach(node -> lines.add(Printable.of(node.name()) + " DOES NOT ANSWER for its shards"));
+        status.gaps().forEach(gap -> lines.add("NO SHARD has " + keys(gap) + "; 'varve doctor' names the remedy"));
         for (Shard shard : status.shards()) {
             if (shard.leader() == null) {
                 lines.add("shard " + shard.id() + " has NO LEADER");
@@ -219,11 +221,22 @@ public final class ShardText {
                 .collect(Collectors.joining(" "));
     }
 
+    /** Returns words such as "the keys from 'm' on (after shard 1)". They also name a gap whose keys are hidden. */
+    static String keys(ShardStatus.Gap gap) {
+        return gap.position().isEmpty()
+                ? "the keys of this cluster"
+                : "the keys " + keys(gap.start(), gap.end()) + " (" + gap.position() + ")";
+    }
+
     static String keys(Shard shard) {
-        if (shard.start() == null) {
-            return shard.end() == null ? "all" : "below " + key(shard.end());
+        return keys(shard.start(), shard.end());
+    }
+
+    private static String keys(@Nullable ShownKey start, @Nullable ShownKey end) {
+        if (start == null) {
+            return end == null ? "all" : "below " + key(end);
         }
-        return "from " + key(shard.start()) + (shard.end() == null ? " on" : " to below " + key(shard.end()));
+        return "from " + key(start) + (end == null ? " on" : " to below " + key(end));
     }
 
     static String key(ShownKey key) {

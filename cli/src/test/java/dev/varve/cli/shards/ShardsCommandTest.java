@@ -223,6 +223,17 @@ class ShardsCommandTest {
                 .doesNotContain("\033");
     }
 
+    @Test
+    void theListNamesARangeWithoutAShard() {
+        List<Shard> shards = List.of(shard(4, "g", "t", "a:leader", "b", "c"));
+        List<ShardStatus.Gap> gaps = List.of(
+                new ShardStatus.Gap(null, ShownKey.HIDDEN, null, 4, null),
+                new ShardStatus.Gap(ShownKey.of("t"), null, 4, null, 2));
+        lists.add(new ShardStatus(3, shards, List.of(), List.of(), List.of(), null, List.of(), gaps));
+        assertThat(shell.run("shards", "list")).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.out()).contains("(before shard 4)", "NO SHARD has the keys from 't' on (after shard 4)");
+    }
+
     private static ShardStatus balanced(boolean paused, Node node, ShardStatus.Obstacle... obstacles) {
         return new ShardStatus(
                 3,

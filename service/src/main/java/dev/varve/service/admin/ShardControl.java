@@ -14,6 +14,7 @@ import dev.varve.service.Permission;
 import dev.varve.service.ServiceException;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.Gap;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.jobs.BalancerChange;
 import dev.varve.sharding.jobs.BalancerReport;
@@ -22,6 +23,7 @@ import dev.varve.sharding.jobs.ShardList;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
@@ -254,7 +256,19 @@ public final class ShardControl {
                 list.retired().stream()
                         .map(old ->
                                 new ShardStatus.Retired(of(old.shard()), old.mergedInto(), unlessEmpty(old.waiting())))
-                        .toList());
+                        .toList(),
+                list.gaps().stream().map(gap -> of(gap, list.retired())).toList());
+    }
+
+    private static ShardStatus.Gap of(Gap gap, List<ShardList.Retired> retired) {
+        Integer newest = retired.stream()
+                .map(ShardList.Retired::shard)
+                .filter(shard -> shard.range().overlaps(gap.range()))
+                .map(ShardList.Shard::id)
+                .max(Integer::compare)
+                .orElse(null);
+        return new ShardStatus.Gap(
+                shown(gap.range().start()), shown(gap.range().end()), gap.previous(), gap.next(), newest);
     }
 
     private static ShardRestore of(LossPlan plan, boolean recovered) {

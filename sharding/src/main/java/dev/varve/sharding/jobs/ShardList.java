@@ -6,6 +6,7 @@ import dev.varve.commands.shards.MergePlan;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ReplicaReport;
 import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.Gap;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.storage.KeyRange;
 import java.time.Duration;
@@ -29,6 +30,7 @@ import org.jspecify.annotations.Nullable;
  * @param replicas the number of replicas that each shard should have; 0 if the cluster has no shards
  * @param shards in the order of their keys. The child of a split appears once the split is written
  * @param retired the shards that a merge has retired and that are not gone yet, by ascending ids
+ * @param gaps the ranges that none of the {@code shards} has. There are none while the root still has all keys
  * @param jobs the running jobs and the last ones that have ended, by ascending numbers
  * @param balancer what the root's leader reports
  */
@@ -36,6 +38,7 @@ public record ShardList(
         int replicas,
         List<Shard> shards,
         List<Retired> retired,
+        List<Gap> gaps,
         List<byte[]> keptPrefixes,
         List<Progress> jobs,
         List<Node> nodes,
@@ -44,7 +47,15 @@ public record ShardList(
 
     /** The list of a single server, and of a cluster without shards. */
     public static final ShardList EMPTY = new ShardList(
-            0, List.of(), List.of(), List.of(), List.of(), List.of(), Catalogue.Balancing.DEFAULT, BalancerReport.NONE);
+            0,
+            List.of(),
+            List.of(),
+            List.of(),
+            List.of(),
+            List.of(),
+            List.of(),
+            Catalogue.Balancing.DEFAULT,
+            BalancerReport.NONE);
 
     /**
      * One shard. Its sizes are those of the leader, or else of the largest replica.
@@ -143,10 +154,11 @@ public record ShardList(
         Map<Integer, Merge> retired = new HashMap<>();
         List<Catalogue.Listed> rows = rows(catalogue, picture, retired);
         Map<Long, String> waits = ofLeader == null ? Map.of() : ofLeader.waits();
+        List<Catalogue.Listed> serving =
+                rows.stream().filter(row -> !retired.containsKey(row.id())).toList();
         return new ShardList(
                 catalogue.replicas(),
-                rows.stream()
-                        .filter(row -> !retired.containsKey(row.id()))
+                serving.stream()
                         .map(row -> shard(row, catalogue, picture))
                         .sorted(Comparator.comparing(shard -> Descriptor.start(shard.range), Arrays::compareUnsigned))
                         .toList(),
@@ -158,6 +170,11 @@ public record ShardList(
                                 Objects.requireNonNull(retired.get(row.id())).merged(),
                                 waits.getOrDefault(Retirements.waitKey(row.id()), "")))
                         .toList(),
+                !catalogue.isEnabled() || catalogue.holdsJoins()
+                        ? List.of()
+                        : Gap.between(serving.stream()
+                                .map(Catalogue.Listed::descriptor)
+                                .toList()),
                 catalogue.keptPrefixes(),
                 catalogue.jobs().stream().map(job -> progress(job, picture)).toList(),
                 nodes.stream()
@@ -186,9 +203,13 @@ public record ShardList(
                 }
             }
             for (Merge merge : merges(parent, catalogue.jobOf(row.id()))) {
+                if (catalogue.isGone(merge.merged())) { // The merge may be cancelled, and the partner may still serve.
+                    retired.put(row.id(), merge);
+                    continue;
+                }
                 retired.put(merge.target(), merge);
                 retired.put(merge.source(), merge);
-                if (!catalogue.isGone(merge.merged()) && known.add(merge.merged())) {
+                if (known.add(merge.merged())) {
                     Catalogue.Listed target = catalogue.listed(merge.target());
                     rows.add(unlisted(merge.first(), target == null ? List.of() : target.voters(), picture));
                 }

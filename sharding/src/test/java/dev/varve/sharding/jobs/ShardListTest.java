@@ -6,6 +6,9 @@ import static dev.varve.sharding.jobs.Scene.bytes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Merge;
+import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.Gap;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.jobs.Request.Wish;
 import java.util.List;
@@ -25,6 +28,7 @@ class ShardListTest {
         assertThat(list().shards())
                 .map(ShardList.Shard::range)
                 .containsExactly(PARENT.range(), Scene.child(PARENT).range());
+        assertThat(list().gaps()).isEmpty();
         ShardList.Shard child = list().shards().getLast();
         assertThat(child.id()).isEqualTo(2);
         assertThat(child.leader()).isNull();
@@ -71,5 +75,61 @@ class ShardListTest {
         assertThat(list().shards().getFirst().dataBytes()).isEqualTo(-1);
         scene.ownBytes.put(1, 77L);
         assertThat(list().shards().getFirst().dataBytes()).isEqualTo(77);
+    }
+
+    private Merge twoShards() {
+        for (Descriptor shard : List.of(PARENT, Scene.child(PARENT))) {
+            scene.group(shard, THREE);
+            scene.write(new Catalogue.Listed(shard, THREE));
+        }
+        return PARENT.mergeWith(Scene.child(PARENT), 3);
+    }
+
+    private void markGone(int shard) {
+        scene.catalogue = scene.catalogue.with(scene.catalogue.markingGone(List.of(shard)));
+    }
+
+    @Test
+    void enablingLeavesNoGap() {
+        Scene fresh = Scene.unsharded();
+        fresh.request(new Wish.Enable(3, true));
+        assertThat(ShardList.of(fresh.catalogue, fresh.picture()).gaps()).isEmpty();
+    }
+
+    @Test
+    void aMergeLeavesNoGapWhicheverPartnerReportsItFirst() {
+        Merge merge = twoShards();
+        for (Descriptor target : List.of(PARENT, PARENT.retiredAsTarget(merge, THREE))) {
+            for (Descriptor source :
+                    List.of(Scene.child(PARENT), Scene.child(PARENT).retiredAsSource(merge))) {
+                scene.group(target, THREE);
+                scene.group(source, THREE);
+                assertThat(list().gaps()).isEmpty();
+            }
+        }
+    }
+
+    @Test
+    void aSourceThatIsRetiredIntoAGoneShardLeavesAGap() {
+        Descriptor source = Scene.child(PARENT).retiredAsSource(twoShards());
+        markGone(3);
+        assertThat(list().gaps()).isEmpty();
+        for (Runnable step : List.<Runnable>of(
+                () -> scene.group(source, THREE),
+                () -> scene.write(new Catalogue.Listed(source, THREE)),
+                () -> markGone(2))) {
+            step.run();
+            assertThat(list().gaps()).containsExactly(new Gap(source.lastRange(), 1, null));
+            assertThat(list().shards()).map(ShardList.Shard::id).containsExactly(1);
+        }
+    }
+
+    @Test
+    void aGapNeedsNoKnownCause() {
+        var _ = twoShards();
+        markGone(1);
+        assertThat(list().gaps()).containsExactly(new Gap(PARENT.range(), null, 2));
+        markGone(2);
+        assertThat(list().gaps()).containsExactly(new Gap(FIRST.range(), null, null));
     }
 }

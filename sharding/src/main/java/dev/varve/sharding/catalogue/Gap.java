@@ -1,0 +1,48 @@
+package dev.varve.sharding.catalogue;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.storage.KeyRange;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A range of keys that has no shard. A sound cluster has none.
+ *
+ * @param previous the shard that ends at its start, or null
+ * @param next the shard that begins at its end, or null
+ */
+public record Gap(
+        KeyRange range,
+        @Nullable Integer previous,
+        @Nullable Integer next) {
+
+    /** Returns the ranges that none of some shards has, in the order of keys. The shards may overlap. */
+    public static List<Gap> between(Collection<Descriptor> shards) {
+        List<Descriptor> ordered = shards.stream()
+                .filter(shard -> !shard.range().isEmpty())
+                .sorted(Comparator.comparing(shard -> Descriptor.start(shard.range()), Arrays::compareUnsigned))
+                .toList();
+        List<Gap> gaps = new ArrayList<>();
+        KeyRange rest = KeyRange.all();
+        Integer previous = null;
+        for (Descriptor shard : ordered) {
+            byte[] start = Descriptor.start(shard.range());
+            byte[] end = shard.range().end();
+            if (Arrays.compareUnsigned(Descriptor.start(rest), start) < 0) {
+                gaps.add(new Gap(rest.before(start), previous, shard.id()));
+            }
+            if (end == null) {
+                return gaps;
+            } else if (rest.contains(end)) {
+                rest = KeyRange.atLeast(end);
+                previous = shard.id();
+            }
+        }
+        gaps.add(new Gap(rest, previous, null));
+        return gaps;
+    }
+}
