@@ -68,6 +68,7 @@ module dev.varve.storage {
             dev.varve.cli,
             dev.varve.commands,
             dev.varve.replication,
+            dev.varve.server,
             dev.varve.service,
             dev.varve.testkit;
     exports dev.varve.storage.versions to

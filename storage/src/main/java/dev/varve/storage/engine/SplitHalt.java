@@ -61,6 +61,11 @@ final class SplitHalt {
         return split == null ? null : split.mark();
     }
 
+    /** See {@link StateMachine#skipSplit}. */
+    void skip() {
+        pending = null;
+    }
+
     /** Throws if an entry must not be applied yet. */
     void requirePassed(long index) {
         ManifestEdit.Split split = pending;

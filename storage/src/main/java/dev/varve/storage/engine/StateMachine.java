@@ -370,6 +370,16 @@ public final class StateMachine implements Closeable {
         return has;
     }
 
+    /** Ends the halt at a split without a child. Only for a {@link SavedStore}. */
+    void skipSplit() {
+        halt.skip();
+    }
+
+    /** Ends merges and collection for good. Only for a {@link SavedStore}. */
+    void stopMerges() {
+        upkeep.background().compactor().close();
+    }
+
     /** Flushes everything that has been applied, and waits for that and for the memtables that are frozen meanwhile. */
     public void flush() throws IOException {
         applier.freeze();

@@ -39,7 +39,7 @@ public final class StoreRestore implements Closeable {
     /** The size of the entries that share one fsync. */
     private static final int GROUP_BYTES = 2 << 20;
 
-    private static final StateListener UNOBSERVED = new StateListener() {
+    static final StateListener UNOBSERVED = new StateListener() {
         @Override
         public void forced(long nanos, int writes, long bytes) {}
 

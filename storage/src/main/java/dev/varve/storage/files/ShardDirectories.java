@@ -18,6 +18,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The directories of a node's replicas of shards. They lie in {@code shards} within the directory of the root:
@@ -29,6 +30,7 @@ import java.util.regex.Pattern;
  * ID.old       a store that is being deleted
  * ID.restored  a store from a backup that has never run: see {@link NodeRestore}
  * ID.staged    a store for a shard that has lost all replicas: see {@link StagedDirectories}
+ * ID.saved-... a replica as it was before a recovery: see {@link SavedCopy}
  * </pre>
  *
  * <p>A split gives the child the member name of its parent, and an empty vote. A second link could therefore vote twice
@@ -45,7 +47,7 @@ public final class ShardDirectories {
     private static final String OLD = ".old";
     static final String COPY = ".copy";
     private static final Pattern ID = Pattern.compile("[1-9][0-9]{0,9}");
-    private static final Pattern LEFTOVER = Pattern.compile(ID + "\\.(tmp|old|copy)");
+    private static final Pattern LEFTOVER = Pattern.compile(ID + "\\.(tmp|old|copy)|" + SavedCopy.NAME + "\\.tmp");
 
     private final Environment environment;
     private final FileSystem files;
@@ -216,6 +218,21 @@ public final class ShardDirectories {
             files.syncDirectory(directory);
             StoreDirectory.removeAll(files, old);
         }
+    }
+
+    /**
+     * Saves a copy of a replica, or of the root for 0, unless that copy exists. The store may be open.
+     *
+     * @param end null if the store has not been opened
+     * @param writes false to only check that the copy fits
+     * @return null if the node has no such replica
+     * @throws dev.varve.storage.io.IoErrors.DiskFullException if the copy does not fit; then nothing is left of it
+     */
+    public synchronized @Nullable SavedCopy save(int shard, SavedCopy.@Nullable End end, boolean writes)
+            throws IOException {
+        return shard == 0 || has(shard)
+                ? SavedCopy.of(files, shard == 0 ? data : path(shard), directory, shard, end, writes)
+                : null;
     }
 
     Path restoredPath(int shard) {

@@ -74,6 +74,17 @@ public final class LogCopy {
         }
     }
 
+    /** Returns whether a segment is sealed and truncated, so that it never changes again. */
+    public static boolean endsWithSeal(StoreFile segment, long id) throws IOException {
+        long at = segment.size() - LogWriter.SEAL_BYTES;
+        ByteBuffer bytes = ByteBuffer.allocate(RecordHeader.BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        if (at < FileHeader.BYTES || segment.read(bytes, at) < RecordHeader.BYTES) {
+            return false;
+        }
+        RecordHeader last = RecordHeader.read(bytes, 0, id, (int) at);
+        return last != null && last.type() == RecordType.SEAL;
+    }
+
     /**
      * Copies the first bytes of a file.
      *
