@@ -15,6 +15,7 @@ import dev.varve.server.findings.ClusterChecks;
 import dev.varve.server.findings.Exposure;
 import dev.varve.server.findings.Machine;
 import dev.varve.server.findings.MachineChecks;
+import dev.varve.server.findings.SavedCopyChecks;
 import dev.varve.server.findings.StoreChecks;
 import dev.varve.server.findings.SyncProbe;
 import dev.varve.storage.io.Environment;
@@ -56,6 +57,7 @@ public final class Checkup {
         Path directory = options.data().toAbsolutePath().normalize();
         List<Finding> found = new ArrayList<>(startup(options, node, environment));
         found.addAll(StoreChecks.damageAtRest(node, directory.toString(), data.damage()));
+        found.addAll(SavedCopyChecks.check(node, environment.files(), directory));
         Exposure exposure = new Exposure(options);
         // Only a running server knows its users, but a new store has none.
         found.addAll(exposure.check(node, !data.exists() && !options.closedWithoutUsers()));

@@ -11,11 +11,14 @@ import dev.varve.client.Watch;
 import dev.varve.client.WriteBatch;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.storage.io.Ticker;
+import dev.varve.testkit.network.FreePort;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -26,6 +29,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -43,8 +47,13 @@ class ShardRecoveryPageTest {
     @TempDir
     private Path directory;
 
+    private static final Path COPIES_PAGE = PAGE.resolveSibling("recovery-copies.md");
+
+    private final int respPort = FreePort.find();
     private String url = "";
     private String secret = "";
+
+    ShardRecoveryPageTest() throws IOException {}
 
     private record Run(int exitCode, String out, String err) {}
 
@@ -121,6 +130,71 @@ class ShardRecoveryPageTest {
         tell(this::loseAWrite);
     }
 
+    @Test
+    void theCopiesTakeAWrongRecoveryBack() throws Exception {
+        tell(this::recoverTooEarly);
+    }
+
+    private void recoverTooEarly(ClusterProcesses cluster) throws IOException {
+        ServerProcess survivor = cluster.node("n3");
+        url = cluster.node("n1").url();
+        expect(0, List.of("shards enable --yes --paused", "put apple old"));
+        redis("SETRANGE early 200000 x", ":200001"); // A chunked string raises the level, which needs all nodes.
+        expect(0, List.of("cluster verify"));
+        survivor.kill();
+        expect(0, List.of("put kiwi lost"));
+        redis("SETRANGE long 200000 y", ":200001");
+        redis("HSET hash field " + "v".repeat(5000), ":1");
+        String before = run("export -").out;
+        LOST.forEach(node -> cluster.node(node).kill());
+
+        survivor.launch();
+        survivor.awaitLive();
+        url = survivor.url();
+        survivor.await("the survivor takes its new admin secret", this::takesAdminSecret);
+        assertThat(expect(0, List.of("shards recover --all --yes")))
+                .contains("keeps a copy of the root in " + copy("n3", 0), "of shard 1 in " + copy("n3", 1));
+        secret = "";
+        expect(0, List.of("del apple", "del early"));
+        assertThat(putBack(copy("n3", 1))).contains("2 keys were written");
+        assertThat(putBack(copy("n3", 0))).contains("Nothing was written");
+        assertThat(expect(2, List.of("restore " + copy("n3", 1) + " --data " + directory.resolve("new"))))
+                .contains("Use --into");
+
+        cluster.node("n1").launch();
+        survivor.await(
+                "doctor lists the copies of the returned node",
+                () -> run("doctor -o json").out.matches("(?s).*replicas on n1, [^\"]*0\\.saved[^\"]*1\\.saved.*"));
+        assertThat(putBack(copy("n1", 1))).contains("3 keys were written");
+        assertThat(run("export -").out).contains("kiwi").isEqualTo(before);
+    }
+
+    private void redis(String command, String reply) throws IOException {
+        try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), respPort)) {
+            socket.getOutputStream().write(bytes(command + "\r\nQUIT\r\n"));
+            assertThat(new String(socket.getInputStream().readAllBytes(), UTF_8))
+                    .startsWith(reply);
+        }
+    }
+
+    private Path copy(String node, int shard) throws IOException {
+        try (Stream<Path> all = Files.list(directory.resolve(node + "/data/shards"))) {
+            return all.filter(path -> path.toString().contains("/" + shard + ".saved-"))
+                    .findFirst()
+                    .orElseThrow();
+        }
+    }
+
+    private String putBack(Path copy) throws IOException {
+        return expect(
+                0,
+                Files.readAllLines(COPIES_PAGE).stream()
+                        .filter(line -> line.startsWith("varve restore "))
+                        .map(line -> line.replaceFirst("varve restore \\S+", "restore " + copy)
+                                .replaceFirst("http\\S+", url))
+                        .toList());
+    }
+
     private interface Story {
         void tell(ClusterProcesses cluster) throws Exception;
     }
@@ -131,7 +205,12 @@ class ShardRecoveryPageTest {
                 ClusterProcesses.NAMES,
                 List.of(),
                 (_, _, listened) -> listened,
-                (_, jvm, arguments) -> Program.command(jvm, arguments))) {
+                (node, jvm, arguments) -> Program.command(
+                        jvm,
+                        node.equals("n1")
+                                ? Stream.concat(arguments.stream(), Stream.of("--resp=127.0.0.1:" + respPort))
+                                        .toList()
+                                : arguments))) {
             try {
                 story.tell(cluster.start());
             } catch (AssertionError e) {

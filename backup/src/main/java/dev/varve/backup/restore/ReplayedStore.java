@@ -13,6 +13,7 @@ import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.engine.StoreRestore;
 import dev.varve.storage.files.RestoreDirectory;
 import dev.varve.storage.files.StateOptions;
@@ -22,7 +23,6 @@ import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.log.LogState;
 import dev.varve.storage.manifest.ManifestState;
-import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -35,12 +35,12 @@ import java.util.Locale;
 import java.util.Set;
 
 /** An open, unfinished store with exactly the state of a moment: a downloaded backup, and the entries after it. */
-final class ReplayedStore implements Closeable {
+final class ReplayedStore implements PastState {
 
     private static final int MIB = 1 << 20;
 
     /** A server's defaults, but a smaller cache, no log for watches, and snapshots that last as long as any restore. */
-    private static final StateOptions SIZES = sizes(StoreOptions.defaults());
+    static final StateOptions SIZES = sizes(StoreOptions.defaults());
 
     /** Space for the first log segments and tables of the new store. */
     private static final long SPARE_BYTES = 16L * MIB;
@@ -295,12 +295,18 @@ final class ReplayedStore implements Closeable {
         return store;
     }
 
-    RestoredMoment moment() {
+    @Override
+    public StateMachine state() throws IOException {
+        return store.state();
+    }
+
+    @Override
+    public RestoredMoment moment() {
         return reached.moment;
     }
 
-    /** Returns the cluster time of the moment. */
-    long momentMicros() {
+    @Override
+    public long momentMicros() {
         return reached.micros;
     }
 
@@ -308,7 +314,8 @@ final class ReplayedStore implements Closeable {
      * Returns the cluster time that the old cluster would have now. A cluster time that was ahead of the wall clock
      * stays ahead. One that was behind jumps to the wall clock.
      */
-    long nowMicros() {
+    @Override
+    public long nowMicros() {
         return Math.max(reached.micros, environment.wallMicros() - Math.min(0, reached.offsetMicros));
     }
 

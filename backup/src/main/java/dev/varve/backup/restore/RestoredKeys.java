@@ -52,12 +52,12 @@ public final class RestoredKeys implements Closeable {
 
     @FunctionalInterface
     private interface Replay {
-        ReplayedStore run(ProgressListener progress) throws IOException;
+        PastState run(ProgressListener progress) throws IOException;
     }
 
     /** The restored store of a part. Its newest state is that of the moment, since nothing is written any more. */
     private static final class OpenPart implements Closeable {
-        private final ReplayedStore replayed;
+        private final PastState replayed;
         private final StateMachine state;
         private final StoredKeys stored;
         private final byte[] start;
@@ -66,9 +66,9 @@ public final class RestoredKeys implements Closeable {
         private RangeReader keys;
         private boolean closed;
 
-        private OpenPart(ReplayedStore replayed, Path directory, KeyRange range) throws IOException {
+        private OpenPart(PastState replayed, Path directory, KeyRange range) throws IOException {
             this.replayed = replayed;
-            this.state = replayed.store().state();
+            this.state = replayed.state();
             this.stored = StoreReader.of(directory, state).newest();
             byte[] after = range.end();
             this.start = IndexKey.of(Frames.USER, Descriptor.start(range));
@@ -78,7 +78,7 @@ public final class RestoredKeys implements Closeable {
         }
 
         static OpenPart of(Part part, Path directory, ProgressListener progress) throws IOException {
-            ReplayedStore replayed = null;
+            PastState replayed = null;
             try {
                 replayed = part.replay.run(progress);
                 return new OpenPart(replayed, directory, part.range);
@@ -149,6 +149,26 @@ public final class RestoredKeys implements Closeable {
                 throw Restore.explained(e, directory);
             }
         }
+    }
+
+    /** Like {@link #open}, for the copy that a recovery has saved of a replica. The copy stays unchanged. */
+    public static RestoredKeys ofCopy(
+            Path copy,
+            Environment environment,
+            Path directory,
+            DeadlinePolicy policy,
+            byte[] prefix,
+            ProgressListener progress)
+            throws IOException {
+        SavedReplica replica = new SavedReplica(environment, copy, directory);
+        List<Part> all = replica.shares(progress).stream()
+                .map(share -> new Part(
+                        share.shard(),
+                        Descriptor.intersection(share.range(), KeyRange.prefix(prefix)),
+                        _ -> replica.read(share)))
+                .toList();
+        List<Part> parts = all.stream().filter(part -> !part.range.isEmpty()).toList();
+        return new RestoredKeys(parts.isEmpty() ? all.subList(0, 1) : parts, null, directory, policy, progress);
     }
 
     private static List<Part> parts(
@@ -227,7 +247,9 @@ public final class RestoredKeys implements Closeable {
 
     private void moveTo(int next) throws IOException {
         open.close();
-        requireNonNull(work).discard(parts.get(position).shard);
+        if (work != null) {
+            work.discard(parts.get(position).shard);
+        }
         position = next;
         Part part = parts.get(next);
         notes.note("Restoring shard " + part.shard + ", " + (next + 1) + " of " + parts.size() + ".");

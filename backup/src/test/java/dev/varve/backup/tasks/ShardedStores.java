@@ -232,6 +232,24 @@ public final class ShardedStores implements AutoCloseable {
                 .orElseThrow();
     }
 
+    /** Returns the machine that has the store of a group, within {@code /data}. */
+    public SimulatedEnvironment machine(int shard) {
+        return group(shard).disk;
+    }
+
+    /** Logs a write that the store does not apply. The group takes no other writes afterwards. */
+    public void logOnly(int shard, FrameEncoder frames) throws IOException {
+        Log log = group(shard).store.state().log();
+        LogState end = log.state();
+        log.append(List.of(new LogEntry(
+                RecordType.WRITES,
+                end.lastIndex() + 1,
+                group(shard).term,
+                end.timeMicros(),
+                end.nextRevision(),
+                frames.payload())));
+    }
+
     /** Three nodes. Each shard has a replica only on the node that leads it. */
     public List<Member> members() {
         return members;

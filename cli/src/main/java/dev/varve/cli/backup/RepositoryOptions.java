@@ -9,6 +9,7 @@ import dev.varve.cli.CredentialFile;
 import dev.varve.cli.Paths;
 import dev.varve.cli.Usage;
 import dev.varve.cli.bucket.BucketOptions;
+import dev.varve.storage.files.SavedCopy;
 import dev.varve.storage.io.Environment;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
@@ -58,6 +59,19 @@ public final class RepositoryOptions {
                     + " a colon in its name, write ./NAME.");
         }
         return new DirectoryRepository(environment, new Paths(console.environment()).convert(location));
+    }
+
+    /** Returns the directory if it is a copy that a recovery has saved, and no repository. Otherwise returns null. */
+    @Nullable
+    Path savedCopy(Console console) {
+        if (location.isEmpty() || REMOTE.matcher(location).matches()) {
+            return null;
+        }
+        Path path = new Paths(console.environment())
+                .convert(location)
+                .toAbsolutePath()
+                .normalize();
+        return SavedCopy.isNamed(path) ? path : null;
     }
 
     /** Returns what names the repository in reports to the nodes. */

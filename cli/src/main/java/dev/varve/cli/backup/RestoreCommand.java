@@ -22,6 +22,7 @@ import dev.varve.cli.KeyOptions;
 import dev.varve.cli.OutputOptions;
 import dev.varve.cli.Prefixes;
 import dev.varve.cli.Usage;
+import dev.varve.cli.server.LogConfiguration;
 import dev.varve.client.ClientOptions;
 import dev.varve.client.VarveClient;
 import dev.varve.storage.io.Environment;
@@ -46,7 +47,8 @@ import picocli.CommandLine.TypeConversionException;
         name = "restore",
         description = {
             "Makes a new store from a backup, or puts lost keys back into a running server or cluster.",
-            "It only reads the repository, and never replaces a store. Repeat an interrupted command to continue it."
+            "It only reads the repository, and never replaces a store. Repeat an interrupted command to continue it.",
+            "With --into, REPOSITORY may also be a copy that 'varve shards recover' has kept."
         },
         customSynopsis = {
             "varve restore [OPTIONS] REPOSITORY --data=DIR",
@@ -211,6 +213,10 @@ public final class RestoreCommand implements Callable<Integer> {
             }
         }
         RestoreOptions options = new RestoreOptions(moment, deadlines, dropUsers);
+        if (repository.savedCopy(console) != null && (data != null || !moment.equals(Moment.LATEST))) {
+            throw new Usage("The copy of a replica has only its last state, and only a part of the keys. Use --into"
+                    + " URL, without --data and --to.");
+        }
         if (data != null && into == null) {
             refuse(OF_INTO, "--into");
             if (data.toString().isEmpty()) {
@@ -328,15 +334,16 @@ public final class RestoreCommand implements Callable<Integer> {
         KeyReturn.Rules rules = rules(bytes);
         try (Repository objects = repository.repository(console, environment);
                 VarveClient client = connect(urls)) {
-            OpenRepository open = OpenRepository.open(objects, repository.cipher(console, environment));
+            KeySource source = keySource(objects, environment, options, bytes);
             KeyReturn.checkAccess(client, rules);
             if (merge && yes) {
                 KeyMerge.checkSupport(client, rules.prefix());
             }
             String left = yes ? "Some keys may be back. Repeat the command for the others." : "Nothing was written.";
             try (var _ = new Interruptible(console, left);
+                    var _ = LogConfiguration.hideStorageInfo();
                     WorkDirectory work = WorkDirectory.create(WorkDirectory.parent(workDirectory, console));
-                    RestoredKeys restored = restoreKeys(open, environment, work.path(), options, bytes)) {
+                    RestoredKeys restored = restoreKeys(source, work.path())) {
                 LostKeys lost = new LostKeys(restored, bytes, rules.prefix());
                 MergeJournal journal = merge
                         ? MergeJournal.open(client, rules, restored.moment().revisionText(), bytes)
@@ -362,6 +369,7 @@ public final class RestoreCommand implements Callable<Integer> {
                             console, client, rules.prefix(), restored.moment().time());
                 }
                 if (report.writes() + report.failures() == 0
+                        && repository.savedCopy(console) == null
                         && !spec.commandLine().getParseResult().hasMatchedOption("--to")) {
                     console.out().flush();
                     console.say("The latest state may already lack the lost keys. Find the delete with 'varve backup"
@@ -384,11 +392,23 @@ public final class RestoreCommand implements Callable<Integer> {
         return new KeyReturn.Rules(target, mode, as != null, yes);
     }
 
-    private RestoredKeys restoreKeys(
-            OpenRepository open, Environment environment, Path directory, RestoreOptions options, byte[] bytes)
+    private interface KeySource {
+        RestoredKeys open(Path work, TaskProgress progress) throws IOException;
+    }
+
+    private KeySource keySource(Repository objects, Environment environment, RestoreOptions options, byte[] bytes)
             throws IOException {
+        Path copy = repository.savedCopy(console);
+        if (copy != null) {
+            return (work, progress) -> RestoredKeys.ofCopy(copy, environment, work, deadlines, bytes, progress);
+        }
+        OpenRepository open = OpenRepository.open(objects, repository.cipher(console, environment));
+        return (work, progress) -> RestoredKeys.open(open, environment, work, options, bytes, progress);
+    }
+
+    private RestoredKeys restoreKeys(KeySource source, Path work) throws IOException {
         try (TaskProgress progress = new TaskProgress(console)) {
-            return RestoredKeys.open(open, environment, directory, options, bytes, progress);
+            return source.open(work, progress);
         }
     }
 

@@ -31,6 +31,7 @@ import picocli.CommandLine.Parameters;
             "Recovers a shard whose majority is lost for good, from one of its replicas.",
             "That replica becomes the only voter, and writes that it lacks are lost. The command says what can be lost,"
                     + " and asks before it changes anything. Read docs/operations/shard-troubles.md first.",
+            "Each node first keeps a copy of its replica. 'varve restore COPY --all --into URL' reads its keys.",
             "A shard that has lost all replicas needs --restored or --empty.",
             "-o json prints the recovery. With --all it prints the recoveries, and the shards without a leader."
         })
@@ -102,22 +103,24 @@ final class RecoverCommand implements Callable<Integer> {
             if (!planned.isEmpty()) {
                 warn(planned.contains(0), planned.stream().anyMatch(id -> id != 0), "these shards");
                 warnOfMerges(planned, shards.status());
+                shards.copies().planWarnings().forEach(console::say);
             }
             if (dryRun) {
                 print(
-                        groups,
+                        shards,
+                        groups.toJson(),
                         (planned.isEmpty() ? "Nothing is to be recovered." : "These can be recovered: " + names + ".")
                                 + " Nothing was changed.");
                 return groups.hasRefusals() ? ExitCode.FAILED : ExitCode.OK;
             } else if (!planned.isEmpty()) {
-                confirm(names);
+                confirm(shards, names);
                 groups.carryOut();
             }
             boolean complete = groups.awaitLeaders();
             String recovered = groups.recovered().isEmpty()
                     ? "Nothing was recovered."
                     : "Recovered " + String.join(", ", groups.recovered()) + ".";
-            print(groups, recovered + (complete ? " The root and all shards have a leader." : ""));
+            print(shards, groups.toJson(), recovered + (complete ? " The root and all shards have a leader." : ""));
             if (!complete) {
                 throw new Failure(groups.remedies());
             }
@@ -125,49 +128,52 @@ final class RecoverCommand implements Callable<Integer> {
         }
     }
 
-    private void print(RecoverAll groups, String words) throws IOException {
-        console.println(output.format() == OutputFormat.TABLE ? words : Printable.json(groups.toJson()));
+    private void print(ShardClient shards, String json, String words) throws IOException {
+        CopyReport copies = shards.copies();
+        copies.resultWarnings().forEach(console::say);
+        if (output.format() != OutputFormat.TABLE) {
+            console.println(Printable.json(copies.addTo(json, dryRun).strip()));
+            return;
+        }
+        for (String line : copies.result()) {
+            console.println(line);
+        }
+        console.println(words);
     }
 
     private int recoverOne(int id, String node) throws IOException {
-        ShardRecovery recovery;
         try (VarveClient client = connection.connect()) {
             ShardClient shards = new ShardClient(client, console, connection.timeout());
-            recovery = check(shards, id, node);
+            ShardRecovery recovery = check(shards, id, node);
             warn(recovery);
             if (id != 0) {
                 warnOfMerges(Set.of(id), shards.status());
             }
+            shards.copies().planWarnings().forEach(console::say);
             if (!dryRun) {
-                confirm(name(id));
+                confirm(shards, name(id));
                 console.say("Recovering " + name(id) + "...");
                 recovery = shards.recover(id, node, true);
             }
+            print(shards, recovery.toJson(), result(recovery));
         }
-        console.println(
-                output.format() == OutputFormat.TABLE
-                        ? result(recovery)
-                        : Printable.json(recovery.toJson().strip()));
         return ExitCode.OK;
     }
 
     private int recoverLost(int id) throws IOException {
-        ShardRestore restore;
         try (VarveClient client = connection.connect()) {
             ShardClient shards = new ShardClient(client, console, connection.timeout());
             requireRoot(shards, id);
-            restore = shards.restore(id, from, empty, false);
+            ShardRestore restore = shards.restore(id, from, empty, false);
             RestoreWords.warnings(restore).forEach(console::say);
+            shards.copies().planWarnings().forEach(console::say);
             if (!dryRun) {
-                confirm(name(id));
+                confirm(shards, name(id));
                 console.say("Recovering " + name(id) + "...");
                 restore = shards.restore(id, restore.from(), empty, true);
             }
+            print(shards, restore.toJson(), RestoreWords.result(restore));
         }
-        console.println(
-                output.format() == OutputFormat.TABLE
-                        ? RestoreWords.result(restore)
-                        : Printable.json(restore.toJson().strip()));
         return ExitCode.OK;
     }
 
@@ -233,11 +239,12 @@ final class RecoverCommand implements Callable<Integer> {
         }
     }
 
-    private void confirm(String name) throws IOException {
+    private void confirm(ShardClient shards, String name) throws IOException {
+        String lack = shards.copies().planWarnings().isEmpty() ? "" : " without these copies";
         if (!yes && !console.canAsk()) {
             throw new Usage("Cannot ask for confirmation, because standard input is not a terminal. To confirm, add"
                     + " --yes. Nothing was changed.");
-        } else if (!yes && !console.confirm("Recover " + name + "?")) {
+        } else if (!yes && !console.confirm("Recover " + name + lack + "?")) {
             throw new Failure("Nothing was changed.");
         }
     }

@@ -49,6 +49,7 @@ public final class ShardClient {
     private final Console console;
     private final Duration patience;
     private final CountDownLatch stop;
+    private final CopyReport copies = new CopyReport();
 
     /**
      * An ended job.
@@ -153,12 +154,16 @@ public final class ShardClient {
 
     /** Recovers a shard, or only checks that. The server answers when the shard has its leader. */
     ShardRecovery recover(int shard, @Nullable String from, boolean confirmed) {
-        return ShardRecovery.parse(send(
-                "POST",
-                new RequestTarget(Routes.SHARDS_RECOVER)
-                        .with(QueryParameters.SHARD, Integer.toString(shard))
-                        .with(QueryParameters.FROM, from)
-                        .with(QueryParameters.CONFIRM, confirmed ? "true" : null)));
+        RequestTarget target = new RequestTarget(Routes.SHARDS_RECOVER)
+                .with(QueryParameters.SHARD, Integer.toString(shard))
+                .with(QueryParameters.FROM, from)
+                .with(QueryParameters.CONFIRM, confirmed ? "true" : null);
+        return ShardRecovery.parse(copies.read(shard, confirmed, send("POST", target)));
+    }
+
+    /** Returns the copies that the recoveries and checks of this client have named. */
+    CopyReport copies() {
+        return copies;
     }
 
     /** Like {@link #recover}, for a shard that has no usable replica. */
@@ -169,7 +174,7 @@ public final class ShardClient {
                 .with(QueryParameters.EMPTY, isEmpty ? "true" : null)
                 .with(QueryParameters.CONFIRM, confirmed ? "true" : null);
         try {
-            return ShardRestore.parse(send("POST", target));
+            return ShardRestore.parse(copies.read(shard, confirmed, send("POST", target)));
         } catch (Failure e) {
             throw TOO_OLD.equals(e.getMessage())
                     ? new Failure("The server is too old to restore one shard. Upgrade all nodes that run to 0.5.0.", e)

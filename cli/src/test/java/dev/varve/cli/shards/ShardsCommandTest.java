@@ -9,6 +9,7 @@ import dev.varve.cli.ExitCode;
 import dev.varve.cli.FakeServer;
 import dev.varve.cli.Shell;
 import dev.varve.protocol.ClusterStatus;
+import dev.varve.protocol.RecoveryCopy;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardRecovery;
 import dev.varve.protocol.ShardRestore;
@@ -338,6 +339,33 @@ class ShardsCommandTest {
                 .isZero();
         assertThat(shell.out()).startsWith("Shard 2 is recovered from node c");
         assertThat(changes).endsWith("POST /v1/shards/recover?shard=2&from=c&confirm=true");
+    }
+
+    @Test
+    void aRecoveryNamesItsCopiesAndAsksIfTheyDoNotFitTogether() {
+        loseMajorities(List.of(), List.of(2, 3), _ -> false);
+        UnaryOperator<String> plain = Objects.requireNonNull(answers);
+        answers = query -> {
+            int id = query.contains("shard=2") ? 2 : 3;
+            RecoveryCopy copy = id == 3 && query.contains("confirm")
+                    ? new RecoveryCopy(id, "c", null, 0, 0, "its disk is full")
+                    : new RecoveryCopy(id, "c", "/data/shards/" + id + ".saved-1-9", 600, 1000, null);
+            return RecoveryCopy.addTo(plain.apply(query), List.of(copy));
+        };
+        assertThat(shell.run("shards", "recover", "--all", "--dry-run", "-o", "json"))
+                .isZero();
+        assertThat(RecoveryCopy.parseAll(shell.out()))
+                .map(RecoveryCopy::path)
+                .containsExactly("/data/shards/2.saved-1-9", null);
+        shell.typed = "";
+        assertThat(shell.input("\n".getBytes(UTF_8)).run("shards", "recover", "--all"))
+                .isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("node c cannot keep a copy of shard 3", "without these copies?");
+        assertThat(confirmed()).isEmpty();
+
+        assertThat(shell.run("shards", "recover", "--all", "--yes")).isZero();
+        assertThat(shell.err()).contains("node c has kept no copy of shard 3: its disk is full.");
+        assertThat(shell.out()).contains("Node c keeps a copy of shard 2 in /data/shards/2.saved-1-9\n");
     }
 
     @Test

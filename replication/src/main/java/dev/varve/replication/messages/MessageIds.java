@@ -137,11 +137,14 @@ public final class MessageIds {
     /** Asks a node for the turn to forward a large command, or ends that turn. */
     public static final int FORWARD_TURN = 120;
 
+    /** Asks a node to save a copy of its replica before a recovery, or whether that copy fits. */
+    public static final int SHARD_SAVE = 121;
+
     /**
      * The highest number that a node answers, which it reports in its status. Nodes of 0.4.0 report {@link #PROGRESS},
      * but also answer the messages of shards up to {@link #SHARD_COMPARE}.
      */
-    public static final int NEWEST = FORWARD_TURN;
+    public static final int NEWEST = SHARD_SAVE;
 
     /** The highest number that nodes answer that do not report one. */
     public static final int NEWEST_UNREPORTED = RELEASE;

@@ -54,7 +54,7 @@ final class ReplicaLoop<R extends ReplicatedStore> {
     enum Sequel {
         /** The store stays closed. */
         NONE,
-        /** The store is given up, and a new member starts. */
+        /** A copy of the store is saved. The store is then given up, and a new member starts. */
         RENEW,
         /** The store is opened again. */
         REOPEN
@@ -199,6 +199,9 @@ final class ReplicaLoop<R extends ReplicatedStore> {
 
     private void carryOut(Ending end) {
         end.replica.abandon(end.why);
+        if (end.sequel == Sequel.RENEW) {
+            end.replica.saveCopy();
+        }
         fetched.set(null);
         rebuildReason.set(null);
         failure = end.sequel == Sequel.NONE ? end.why : null;

@@ -769,8 +769,14 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                     StoreException.Kind.INVALID_ARGUMENT,
                     "node '" + node.options().node() + "' no longer has the replica that was chosen");
         }
+        saveCopy();
         NewEpoch.announce(node.environment().files(), store.directory(), epoch, member, newMember);
         loop.end(this, ReplicaLoop.Sequel.REOPEN, "the replica is being recovered, which takes a moment");
+    }
+
+    /** See {@link ShardHost#saveCopy}. The replica may be closed. */
+    void saveCopy() {
+        var _ = ReplicaCopy.of(node, shard(), this, true);
     }
 
     void close() {

@@ -420,6 +420,9 @@ public final class ShardHost {
                 }
                 hosted.close();
                 requireDeletable(shard, hosted, member); // A store that was being opened has shown its member.
+                if (mayPrecedeRecovery(shard)) {
+                    var _ = saveCopy(shard);
+                }
                 node.directories().delete(shard);
                 logger.info("deleted the replica of shard {}", shard);
             } finally {
@@ -427,6 +430,26 @@ public final class ShardHost {
                 start(shard, false); // Only if it is still there.
             }
         });
+    }
+
+    private boolean mayPrecedeRecovery(int shard) {
+        ReplicatedStore last = lastReplica(shard);
+        return last == null ? epoch(shard) > 0 : last.raft().isOutdatedBy(epoch(shard));
+    }
+
+    /**
+     * Saves a copy of this node's replica of a group, with its whole log, unless that copy exists. The store may be
+     * open, closed or damaged. A failure is logged and returned. Waits for the disk.
+     *
+     * @return null if this node has no replica, or an empty one
+     */
+    public @Nullable ReplicaCopy saveCopy(int shard) {
+        return ReplicaCopy.of(node, shard, lastReplica(shard), true);
+    }
+
+    /** Like {@link #saveCopy}, but only checks that the copy fits. */
+    public @Nullable ReplicaCopy planCopy(int shard) {
+        return ReplicaCopy.of(node, shard, lastReplica(shard), false);
     }
 
     /** Returns the epoch of a shard, as far as this node knows the catalogue. */
@@ -463,7 +486,7 @@ public final class ShardHost {
     }
 
     /**
-     * Makes a replica the only voter of its group, in a higher epoch; see {@link NewEpoch}. That cannot be taken back.
+     * Makes a replica the only voter of its group, in a higher epoch; see {@link NewEpoch}. Saves a copy first.
      * May be repeated. Never blocks.
      *
      * @param shard 0 for the root. The node then also closes its connections and its shards for a moment
@@ -495,7 +518,7 @@ public final class ShardHost {
 
     /**
      * Gives a shard that has lost all replicas a new one, as the only voter of a higher epoch. This node's old replica
-     * is deleted. That cannot be taken back. May be repeated. Never blocks.
+     * is deleted, after a copy is saved. May be repeated. Never blocks.
      *
      * @param callback receives null once the replica is durable, or why it may not be
      */
@@ -513,6 +536,7 @@ public final class ShardHost {
                 if (hosted != null) {
                     hosted.close();
                 }
+                var _ = saveCopy(shard);
                 lostShards().enter(rebirth, LostShards.Root.of(node(), view));
             } finally {
                 shards.remove(shard);

@@ -29,6 +29,7 @@ import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.FileSystem;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -89,6 +90,7 @@ public final class Findings {
     private final DoubleSupplier failures;
     private final ServerOptions options;
     private final InstantSource clock;
+    private final FileSystem files;
     private final Machine machine;
     private final Exposure exposure;
     private final RecentSyncs syncs;
@@ -122,6 +124,7 @@ public final class Findings {
         this.failures = failures;
         this.options = options;
         this.clock = environment.wallClock();
+        this.files = environment.files();
         this.machine = new Machine(options, options.data(), Runtime.getRuntime().maxMemory(), environment);
         this.exposure = new Exposure(options);
         this.syncs = new RecentSyncs(environment.ticker());
@@ -322,6 +325,9 @@ public final class Findings {
             found.addAll(ShardChecks.users(
                     shardsWithoutUsers(host),
                     shard -> host.knowsLeader(shard) || host.userSpread().hasMissed(shard)));
+        }
+        if (options.cluster() != null) {
+            found.addAll(SavedCopyChecks.check(node, files, options.data()));
         }
         found.addAll(exposure.check(node, anonymousHasRights()));
         found.addAll(PrefixChecks.ofRights(served.users().known().table().all()));

@@ -23,6 +23,7 @@ import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.PrefixMistakes;
 import dev.varve.protocol.ProblemException;
+import dev.varve.protocol.RecoveryCopy;
 import dev.varve.protocol.Routes;
 import dev.varve.protocol.ShardJob;
 import dev.varve.server.metrics.OperationKind;
@@ -129,7 +130,9 @@ final class ShardEndpoints {
                         .admin()
                         .shards()
                         .recover(request.caller(), shard, from, confirmed, request.deadlineNanos()),
-                recovery -> connection.json(request, AnswerWriter.utf8(recovery.toJson())));
+                recovery -> connection.json(
+                        request,
+                        AnswerWriter.utf8(RecoveryCopy.addTo(recovery.result().toJson(), recovery.copies()))));
     }
 
     private static Endpoint.Handler restore(Parameters parameters) {
@@ -145,7 +148,9 @@ final class ShardEndpoints {
                         .admin()
                         .shards()
                         .restore(request.caller(), shard, from, isEmpty, confirmed, request.deadlineNanos()),
-                restore -> connection.json(request, AnswerWriter.utf8(restore.toJson())));
+                restore -> connection.json(
+                        request,
+                        AnswerWriter.utf8(RecoveryCopy.addTo(restore.result().toJson(), restore.copies()))));
     }
 
     private static Endpoint.Handler keep(Parameters parameters, boolean kept) {

@@ -1,12 +1,14 @@
 package dev.varve.service.admin;
 
 import dev.varve.commands.shards.Merge;
+import dev.varve.protocol.RecoveryCopy;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardRecovery;
 import dev.varve.protocol.ShardRestore;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShownKey;
 import dev.varve.replication.node.LostShards;
+import dev.varve.replication.node.ReplicaCopy;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.service.AuditLog;
 import dev.varve.service.Caller;
@@ -25,7 +27,9 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -39,6 +43,9 @@ public final class ShardControl {
 
     private final Shards shards;
     private final AuditLog audit;
+
+    /** The result or the plan of a recovery, with the copies of the replicas that it changes. */
+    public record Recovered<T>(T result, List<RecoveryCopy> copies) {}
 
     ShardControl(Shards shards, AuditLog audit) {
         this.shards = shards;
@@ -138,21 +145,24 @@ public final class ShardControl {
      * @param from null to choose the best replica, for a check
      * @param confirmed false to only check the recovery
      */
-    public CompletableFuture<ShardRecovery> recover(
+    public CompletableFuture<Recovered<ShardRecovery>> recover(
             Caller caller, int shard, @Nullable String from, boolean confirmed, long deadlineNanos) {
         caller.require(Permission.ADMIN);
+        AtomicReference<List<ReplicaCopy>> saved = new AtomicReference<>(List.of());
         return audited(
                 caller,
                 confirmed ? "shards-recover" : "shards-recover-check",
                 "shard " + shard + (from == null ? "" : " from " + from),
-                shards.admin().recover(shard, from, confirmed, caller.sender(), deadlineNanos),
-                plan -> new ShardRecovery(
-                        shard,
-                        plan.survivor().node(),
-                        plan.epoch(),
-                        time(plan.survivor().lastMicros()),
-                        plan.lostNodes(),
-                        confirmed));
+                shards.admin().recover(shard, from, confirmed, caller.sender(), deadlineNanos, saved::set),
+                plan -> new Recovered<>(
+                        new ShardRecovery(
+                                shard,
+                                plan.survivor().node(),
+                                plan.epoch(),
+                                time(plan.survivor().lastMicros()),
+                                plan.lostNodes(),
+                                confirmed),
+                        copies(shard, saved)));
     }
 
     /**
@@ -160,16 +170,24 @@ public final class ShardControl {
      *
      * @param confirmed false to only check the recovery
      */
-    public CompletableFuture<ShardRestore> restore(
+    public CompletableFuture<Recovered<ShardRestore>> restore(
             Caller caller, int shard, @Nullable String from, boolean isEmpty, boolean confirmed, long deadlineNanos) {
         caller.require(Permission.ADMIN);
+        AtomicReference<List<ReplicaCopy>> saved = new AtomicReference<>(List.of());
         return audited(
                 caller,
                 confirmed ? "shards-restore" : "shards-restore-check",
                 "shard " + shard + (from == null ? "" : " on " + from)
                         + (isEmpty ? " without keys" : " from its archive"),
-                shards.admin().recoverLost(shard, from, isEmpty, confirmed, caller.sender(), deadlineNanos),
-                plan -> of(plan, confirmed));
+                shards.admin().recoverLost(shard, from, isEmpty, confirmed, caller.sender(), deadlineNanos, saved::set),
+                plan -> new Recovered<>(of(plan, confirmed), copies(shard, saved)));
+    }
+
+    private static List<RecoveryCopy> copies(int shard, AtomicReference<List<ReplicaCopy>> saved) {
+        return Objects.requireNonNull(saved.get()).stream()
+                .map(copy -> new RecoveryCopy(
+                        shard, copy.node(), copy.path(), copy.sizeBytes(), copy.roomBytes(), copy.trouble()))
+                .toList();
     }
 
     /** Forbids splits inside a prefix, or allows them again. The result repeats {@code kept}. */

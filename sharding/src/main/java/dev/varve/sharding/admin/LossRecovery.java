@@ -8,6 +8,7 @@ import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.LostShards.Archive;
 import dev.varve.replication.node.LostShards.Rebirth;
+import dev.varve.replication.node.ReplicaCopy;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.rpc.Backoff;
 import dev.varve.replication.rpc.Codec;
@@ -30,6 +31,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -78,11 +80,18 @@ final class LossRecovery {
 
     /** See {@link ShardAdmin#recoverLost}. Waits. */
     LossPlan recover(
-            int shard, @Nullable String node, boolean isEmpty, boolean confirmed, Sender sender, Deadline deadline) {
+            int shard,
+            @Nullable String node,
+            boolean isEmpty,
+            boolean confirmed,
+            Sender sender,
+            Deadline deadline,
+            Consumer<List<ReplicaCopy>> saved) {
         LossPlan plan;
         do {
             Deadline patience = JobRequests.patience(deadline);
             plan = Recovery.patiently(patience, () -> plan(shard, node, isEmpty, sender, deadline, patience));
+            saved.accept(recovery.copies().ask(shard, node == null ? Set.of() : Set.of(node), confirmed, deadline));
         } while (confirmed && !recovery.reserve(plan.row(), sender, deadline));
         String chosen = plan.node();
         if (confirmed && chosen != null) {

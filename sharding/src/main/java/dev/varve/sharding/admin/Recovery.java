@@ -5,6 +5,7 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.ReplicaCopy;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.Survivor;
 import dev.varve.replication.rpc.Backoff;
@@ -35,6 +36,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
@@ -45,6 +47,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <ol>
  *   <li>It asks all nodes for their replicas of the group, and {@link RecoveryCheck} makes the plan.
+ *   <li>These nodes save copies of their replicas.
  *   <li>It reserves the epoch. For a shard the root's leader writes it into the catalogue, which closes all replicas.
  *       For the root each node that answers grants it to one survivor.
  *   <li>It orders the survivor to enter the epoch. For a shard the root's leader repeats that order, if need be.
@@ -80,6 +83,7 @@ final class Recovery {
     private final JobHandlers jobs;
     private final JobRequests requests;
     private final DescriptorSearch search;
+    private final CopyRequests copies;
     private final RandomGenerator random;
 
     /** The last claim to the root that this node has granted. Guarded by the monitor. */
@@ -100,6 +104,7 @@ final class Recovery {
         this.jobs = jobs;
         this.requests = requests;
         this.search = new DescriptorSearch(host, keeper);
+        this.copies = new CopyRequests(host, keeper);
         this.random = random;
         host.serve(CALL, question -> peers.tasks().startOnDisk(() -> answer(question)));
     }
@@ -108,8 +113,18 @@ final class Recovery {
         return search;
     }
 
+    CopyRequests copies() {
+        return copies;
+    }
+
     /** See {@link ShardAdmin#recover}. Waits. */
-    RecoveryPlan recover(int shard, @Nullable String from, boolean confirmed, Sender sender, Deadline deadline) {
+    RecoveryPlan recover(
+            int shard,
+            @Nullable String from,
+            boolean confirmed,
+            Sender sender,
+            Deadline deadline,
+            Consumer<List<ReplicaCopy>> saved) {
         if (from == null && confirmed) {
             throw RequestCheck.invalid(
                     "a recovery must name its node", "Check it first, and then name the node of that plan");
@@ -117,6 +132,7 @@ final class Recovery {
         while (true) {
             Deadline patience = JobRequests.patience(deadline);
             Found found = patiently(patience, () -> plan(shard, from, sender, patience));
+            saved.accept(copies.ask(shard, found.nodes, confirmed, deadline));
             if (!confirmed) {
                 return found.plan;
             }

@@ -2,6 +2,7 @@ package dev.varve.sharding.admin;
 
 import dev.varve.commands.Sender;
 import dev.varve.replication.messages.BodyReader;
+import dev.varve.replication.node.ReplicaCopy;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.sharding.catalogue.CatalogueRows;
@@ -17,7 +18,9 @@ import dev.varve.sharding.jobs.RequestCheck;
 import dev.varve.sharding.jobs.ShardList;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Environment;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -125,7 +128,20 @@ public final class ShardAdmin {
      */
     public CompletableFuture<RecoveryPlan> recover(
             int shard, @Nullable String from, boolean confirmed, Sender sender, long deadlineNanos) {
-        return run(sender, node -> node.recovery.recover(shard, from, confirmed, sender, node.peers.at(deadlineNanos)));
+        return recover(shard, from, confirmed, sender, deadlineNanos, _ -> {});
+    }
+
+    /** @param saved receives the copies that the nodes have saved, or would save. The last call counts */
+    public CompletableFuture<RecoveryPlan> recover(
+            int shard,
+            @Nullable String from,
+            boolean confirmed,
+            Sender sender,
+            long deadlineNanos,
+            Consumer<List<ReplicaCopy>> saved) {
+        return run(
+                sender,
+                node -> node.recovery.recover(shard, from, confirmed, sender, node.peers.at(deadlineNanos), saved));
     }
 
     /**
@@ -138,9 +154,22 @@ public final class ShardAdmin {
      */
     public CompletableFuture<LossPlan> recoverLost(
             int shard, @Nullable String from, boolean isEmpty, boolean confirmed, Sender sender, long deadlineNanos) {
+        return recoverLost(shard, from, isEmpty, confirmed, sender, deadlineNanos, _ -> {});
+    }
+
+    /** @param saved receives the copies of the old replicas, as for a recovery from a replica */
+    public CompletableFuture<LossPlan> recoverLost(
+            int shard,
+            @Nullable String from,
+            boolean isEmpty,
+            boolean confirmed,
+            Sender sender,
+            long deadlineNanos,
+            Consumer<List<ReplicaCopy>> saved) {
         return run(
                 sender,
-                node -> node.losses.recover(shard, from, isEmpty, confirmed, sender, node.peers.at(deadlineNanos)));
+                node -> node.losses.recover(
+                        shard, from, isEmpty, confirmed, sender, node.peers.at(deadlineNanos), saved));
     }
 
     /** Forbids splits inside a prefix. A split prefix raises the cluster to level 9, and the balancer then joins it. */

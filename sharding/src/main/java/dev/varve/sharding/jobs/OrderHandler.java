@@ -53,7 +53,9 @@ final class OrderHandler {
             case Order.Trim trim -> written(done -> leader(shard).trim(trim.version(), done));
             case Order.SetVoters change -> setVoters(change);
             case Order.Create create -> ended(done -> host.create(shard, create.from(), done));
-            case Order.Delete delete -> ended(done -> host.delete(shard, delete.member(), done));
+            // A node that returns must know of a recovery first, so that it saves a copy of its old replica.
+            case Order.Delete delete ->
+                current(Survey.root(host)).thenCompose(_ -> ended(done -> host.delete(shard, delete.member(), done)));
             case Order.Merge merge ->
                 MergeOrderHandler.merge(merge, leader(shard).merges(), () -> members(shard));
             case Order.MergeRevision _ -> CompletableFuture.completedFuture(MergeOrderHandler.revision(replica(shard)));

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.LostShards;
+import dev.varve.replication.node.ReplicaCopy;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.sharding.admin.Recovery.Question;
 import dev.varve.storage.KeyRange;
@@ -37,6 +38,16 @@ class RecoveryBytesTest {
                 LossRecovery.REBIRTH.request(),
                 new LostShards.Rebirth(shard, null, 3, 1),
                 row + "00" + "03000000" + "01000000");
+    }
+
+    @Test
+    void theRequestForACopyKeepsItsBytes() {
+        assertBytes(CopyRequests.CALL.request(), new CopyRequests.Save(2, true), "0200000001");
+        assertBytes(CopyRequests.CALL.answer(), Optional.empty(), "0001000000" + "00");
+        assertBytes(
+                CopyRequests.CALL.answer(),
+                Optional.of(new ReplicaCopy("a", "/", 5, 6, null)),
+                "0019000000" + "01" + "010061" + "0101002f" + "0500000000000000" + "0600000000000000" + "00");
     }
 
     @Test

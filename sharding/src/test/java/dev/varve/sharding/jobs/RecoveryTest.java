@@ -11,6 +11,7 @@ import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.PreparedRow;
 import dev.varve.commands.shards.Slice;
 import dev.varve.replication.node.ClusterNode;
+import dev.varve.replication.node.ReplicaCopy;
 import dev.varve.replication.node.ReplicaReport;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
@@ -24,6 +25,7 @@ import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.testkit.Seeds;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -224,6 +226,13 @@ class RecoveryTest {
         StoreException withoutRoot = refusal(cluster.admin(one).recover(1, one, true, SYSTEM, System.nanoTime()));
         assertThat(withoutRoot).hasMessageContaining("first run 'varve shards recover 0'");
 
+        cluster.until("the plan has a copy on each running node", () -> {
+            List<ReplicaCopy> copies = new ArrayList<>();
+            var _ = cluster.admin(one)
+                    .recover(0, null, false, SYSTEM, soon(), copies::addAll)
+                    .join();
+            return copies.stream().filter(copy -> copy.path() != null).count() == spare.size();
+        });
         RecoveryPlan plan = onlyOne(recover(one, 0, one), recover(other, 0, other));
 
         assertThat(plan.lostNodes()).isEqualTo(holders);

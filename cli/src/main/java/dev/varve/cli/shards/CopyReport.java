@@ -1,0 +1,91 @@
+package dev.varve.cli.shards;
+
+import dev.varve.cli.Printable;
+import dev.varve.cli.Sizes;
+import dev.varve.protocol.RecoveryCopy;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+
+/** Collects the copies that the answers to recoveries name, and describes them. For one thread. */
+final class CopyReport {
+
+    private final Map<Integer, List<RecoveryCopy>> planned = new TreeMap<>();
+    private final Map<Integer, List<RecoveryCopy>> saved = new TreeMap<>();
+    private boolean isServerOld;
+
+    /** Takes the copies from the answer to a recovery or its check. Returns that answer. */
+    String read(int shard, boolean confirmed, String answer) {
+        List<RecoveryCopy> copies = RecoveryCopy.parseAll(answer);
+        if (copies == null) {
+            isServerOld = true;
+        } else {
+            (confirmed ? saved : planned).put(shard, copies);
+        }
+        return answer;
+    }
+
+    /** A node checks each copy alone, but all copies of one plan share its disk. */
+    private List<RecoveryCopy> planned() {
+        Map<String, Long> taken = new HashMap<>();
+        List<RecoveryCopy> copies = new ArrayList<>();
+        for (RecoveryCopy copy : all(planned)) {
+            long sum = taken.getOrDefault(copy.node(), 0L) + copy.sizeBytes();
+            if (copy.sizeBytes() > 0 && sum > copy.roomBytes()) {
+                String why = "its disk has only " + Sizes.show(copy.roomBytes()) + " for all copies";
+                copies.add(new RecoveryCopy(copy.shard(), copy.node(), null, copy.sizeBytes(), copy.roomBytes(), why));
+            } else {
+                taken.put(copy.node(), sum);
+                copies.add(copy);
+            }
+        }
+        return copies;
+    }
+
+    private static List<RecoveryCopy> all(Map<Integer, List<RecoveryCopy>> byShard) {
+        return byShard.values().stream().flatMap(List::stream).toList();
+    }
+
+    /** Returns a line for each copy that the checks have found impossible. */
+    List<String> planWarnings() {
+        return isServerOld
+                ? List.of("Warning: nodes before version 0.6.0 keep no copy of the replicas that a recovery changes.")
+                : warnings(planned(), "cannot keep a");
+    }
+
+    /** Returns a line for each copy that a recovery has gone without. */
+    List<String> resultWarnings() {
+        return warnings(all(saved), "has kept no");
+    }
+
+    private static List<String> warnings(List<RecoveryCopy> copies, String verb) {
+        return copies.stream()
+                .filter(copy -> copy.warning() != null)
+                .map(copy -> Printable.line("Warning: node " + copy.node() + " " + verb + " copy of "
+                        + RecoverCommand.name(copy.shard()) + ": " + copy.warning() + "."))
+                .toList();
+    }
+
+    /** Returns the lines that name the saved copies. */
+    List<String> result() {
+        List<String> lines = new ArrayList<>();
+        for (RecoveryCopy copy : all(saved)) {
+            if (copy.path() != null) {
+                lines.add(Printable.line("Node " + copy.node() + " keeps a copy of " + RecoverCommand.name(copy.shard())
+                        + " in " + copy.path()));
+            }
+        }
+        if (!lines.isEmpty()) {
+            lines.add("'varve restore COPY --all --into URL' reads the keys of a copy. Remove the copies when no key is"
+                    + " missing.");
+        }
+        return lines;
+    }
+
+    /** Adds the saved copies to a JSON object, or the planned ones for a dry run. */
+    String addTo(String json, boolean dryRun) {
+        return isServerOld ? json : RecoveryCopy.addTo(json, dryRun ? planned() : all(saved));
+    }
+}

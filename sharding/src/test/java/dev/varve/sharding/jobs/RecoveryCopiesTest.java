@@ -1,0 +1,115 @@
+package dev.varve.sharding.jobs;
+
+import static dev.varve.commands.Sender.SYSTEM;
+import static dev.varve.sharding.jobs.SimulatedCluster.soon;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.ReplicaCopy;
+import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Rpc;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.files.SavedCopy;
+import dev.varve.storage.format.FileName;
+import dev.varve.storage.manifest.Manifest;
+import dev.varve.testkit.CallKind;
+import dev.varve.testkit.FaultPlan;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Three nodes have the root and shard 1. */
+@Tag("proof")
+class RecoveryCopiesTest {
+
+    private final SimulatedCluster cluster = new SimulatedCluster(3);
+    private volatile List<ReplicaCopy> named = List.of();
+
+    RecoveryCopiesTest() throws IOException {}
+
+    @BeforeEach
+    void stopAll() {
+        cluster.begin().enable();
+        cluster.putEverywhere("first");
+        cluster.verify();
+        cluster.stop(cluster.names);
+    }
+
+    @AfterEach
+    void close() {
+        cluster.close();
+    }
+
+    private List<String> copies(String node) throws IOException {
+        return SavedCopy.list(cluster.disk(node), SimulatedCluster.DATA).stream()
+                .map(Path::toString)
+                .toList();
+    }
+
+    private ReplicaCopy recover(int shard, boolean confirmed) {
+        var _ = cluster.admin("a")
+                .recover(shard, "a", confirmed, SYSTEM, soon() + 20_000_000_000L, copies -> named = copies)
+                .join();
+        assertThat(named).hasSize(1);
+        return named.getFirst();
+    }
+
+    /** Leaves the copy to the order itself, as when an older node is asked, or the root's leader repeats the order. */
+    private void refuseRequestsForCopies() {
+        Codec<Object> any = Codec.ofFields((out, _) -> out, _ -> "");
+        StoreException refusal = new StoreException(StoreException.Kind.UNSUPPORTED_VERSION, "too old");
+        cluster.node("a")
+                .shards()
+                .serve(
+                        Rpc.of(MessageIds.SHARD_SAVE, any, any.orFailure()),
+                        _ -> CompletableFuture.failedFuture(refusal));
+    }
+
+    @Test
+    void aFullDiskIsOnlyAWarningAndTheOrderItselfSavesACopy() throws IOException {
+        cluster.start(List.of("a"));
+        assertThat(recover(0, false).path()).startsWith("/data/shards/0.saved-");
+        assertThat(copies("a")).isEmpty();
+        cluster.disk("a")
+                .faults()
+                .failFrom(
+                        call -> call.kind() == CallKind.WRITE
+                                && call.path().toString().contains("0.saved"),
+                        1,
+                        FaultPlan::diskFull);
+        assertThat(recover(0, true).trouble()).isEqualTo("its disk is full");
+
+        String planned = recover(1, false).path();
+        refuseRequestsForCopies();
+        assertThat(recover(1, true).trouble()).contains("older");
+        assertThat(copies("a")).containsExactly(planned);
+    }
+
+    @Test
+    void anEmptyShardKeepsTheDamagedReplicaThatItReplaces() throws IOException {
+        Disasters.destroy(cluster, 1, List.of("b", "c"));
+        Path store = SimulatedCluster.DATA.resolve("shards/1");
+        List<FileName> files = FileName.parseAll(cluster.disk("a").list(store));
+        cluster.disk("a")
+                .disk()
+                .replace(store.resolve(Manifest.find(files).orElseThrow().toString()), new byte[100]);
+        cluster.start(cluster.names);
+        cluster.until("a has the time", () -> cluster.node("a").shards().hasTime());
+
+        var _ = cluster.admin("a")
+                .recoverLost(1, "a", true, false, SYSTEM, soon(), copies -> named = copies)
+                .join();
+        refuseRequestsForCopies();
+        var _ = cluster.admin("a")
+                .recoverLost(1, "a", true, true, SYSTEM, soon())
+                .join();
+        assertThat(named).map(ReplicaCopy::path).hasSize(1).isEqualTo(copies("a"));
+        assertThat(FileName.parseAll(cluster.disk("a").list(Path.of(copies("a").getFirst()))))
+                .isEqualTo(files);
+    }
+}
