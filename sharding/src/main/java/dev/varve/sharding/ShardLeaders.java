@@ -7,7 +7,9 @@ import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.transport.CallCallback;
+import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.io.Ticker;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -147,9 +149,12 @@ final class ShardLeaders {
         @GuardedBy("this")
         private long term;
 
-        /** The nodes that have not answered yet. A silent node delays no question to another one. */
+        /**
+         * The nodes that have not answered yet, with the transport of the question. A silent node delays no question to
+         * another one. A question can get lost with its transport, when this node joins again.
+         */
         @GuardedBy("this")
-        private final Set<String> asked = new HashSet<>();
+        private final Map<String, RaftTransport> asked = new HashMap<>();
 
         Search(int shard) {
             this.shard = shard;
@@ -177,8 +182,9 @@ final class ShardLeaders {
 
         /** @param round the nodes that are asked anyway; null if no further one is to be asked */
         private void ask(String node, @Nullable Set<String> round) {
+            RaftTransport transport = host.transport(shard);
             synchronized (this) {
-                if (!asked.add(node)) {
+                if (transport.equals(asked.put(node, transport))) {
                     return;
                 }
             }
@@ -210,7 +216,7 @@ final class ShardLeaders {
                     heard(node, 0);
                 }
             };
-            host.transport(shard).callUrgently(node, MessageIds.SHARD_LEADER, QUESTION, ANSWER_MILLIS, callback);
+            transport.callUrgently(node, MessageIds.SHARD_LEADER, QUESTION, ANSWER_MILLIS, callback);
         }
 
         /** @param deciding the term in which the node decides commands, or 0 */

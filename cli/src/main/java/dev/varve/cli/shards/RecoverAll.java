@@ -14,22 +14,27 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Recovers the root and all shards that have lost their majority, each from its best replica. It keeps no state: after
- * an interruption, the next plan has the rest. It recovers no group that its plan has not shown. For one thread.
+ * an interruption, the next plan has the rest. One recovery can make another one possible or needless, so it works in
+ * rounds. It changes no shard that its plan has left out, unless that shard is retired by now. For one thread.
  */
 final class RecoverAll {
 
     private static final int ROOT = 0;
+
+    /** A refusal is final if it has lasted for so many looks. The root's leader needs a moment to list lost jobs. */
+    private static final int FINAL_LOOKS = 10;
 
     private final ShardClient shards;
     private final Console console;
@@ -37,17 +42,31 @@ final class RecoverAll {
     /** By ascending ids, so the root goes first, and a parent before its children. */
     private final SortedMap<Integer, ShardRecovery> recoveries = new TreeMap<>();
 
-    /** The children of running splits that get their replica only when their parent is recovered. */
-    private final SortedSet<Integer> children = new TreeSet<>();
+    /** The retired shards that lack their merge. They are removed when other shards serve their keys. */
+    private final SortedSet<Integer> removals = new TreeSet<>();
 
-    /** Those of them that a merge creates. */
-    private final Set<Integer> merged = new TreeSet<>();
+    /** The shards that have served at the time of the plan, or that it has left out. Their nodes may just restart. */
+    private final Set<Integer> untouched = new TreeSet<>();
+
+    /** The groups whose recovery has failed, or was left to another request. */
+    private final Set<Integer> tried = new TreeSet<>();
 
     /** Why the cluster refuses to recover a group. Servers have no codes for the causes, so their words decide. */
     private final Map<Integer, String> refusals = new TreeMap<>();
 
     /** The groups without a leader at the last look. */
     private SortedSet<Integer> leaderless = new TreeSet<>();
+
+    /** Those of them that the job of a recovered shard has yet to create or to give up. */
+    private final Set<Integer> awaited = new TreeSet<>();
+
+    /** The retired shards that are left as they are. */
+    private final Set<Integer> blocked = new TreeSet<>();
+
+    private List<ShardStatus.Gap> gaps = List.of();
+    private int unusedId;
+    private int finalLooks;
+    private boolean isConfirmed;
 
     RecoverAll(ShardClient shards, Console console) {
         this.shards = shards;
@@ -61,24 +80,37 @@ final class RecoverAll {
             planRoot();
         }
         ShardStatus status = firstStatus();
-        if (status.replicas() == 0) {
+        if (status.replicas() == 0 && recoveries.isEmpty()) {
             throw new Failure("The cluster has no shards. Nothing was changed.");
         }
-        leaderless = leaderless(status, recoveries.containsKey(ROOT));
-        leaderless.tailSet(ROOT + 1).forEach(this::check);
-        for (ShardJob job : status.jobs()) {
-            Integer child = job.child();
-            if (child != null
-                    && job.isRunning()
-                    && recoveries.containsKey(job.shard())
-                    && refusals.remove(child) != null) {
-                children.add(child);
-                if (job.kind().equals("merge")) {
-                    merged.add(child);
-                }
+        status.shards().stream().filter(shard -> shard.leader() != null).forEach(shard -> untouched.add(shard.id()));
+        look(status, recoveries.containsKey(ROOT)).forEach(this::check);
+        refusals.keySet().retainAll(leaderless);
+        show(status);
+        refusals.keySet().stream().filter(this::needsBackup).forEach(untouched::add);
+    }
+
+    /** Notes what lacks a leader or a shard. Returns the shards to check. */
+    private SortedSet<Integer> look(ShardStatus status, boolean withRoot) {
+        leaderless = leaderless(status, withRoot);
+        gaps = status.gaps();
+        blocked.clear();
+        SortedSet<Integer> ids = new TreeSet<>(leaderless.tailSet(ROOT + 1));
+        ids.removeAll(untouched);
+        status.shards().forEach(shard -> unusedId = Math.max(unusedId, shard.id() + 1));
+        for (ShardStatus.Retired retired : status.retired()) {
+            unusedId = Math.max(unusedId, retired.mergedInto());
+            boolean lacksHeir = leaderless.contains(retired.mergedInto());
+            if (lacksHeir
+                    ? !untouched.contains(retired.mergedInto())
+                    : retired.shard().leader() == null || !gaps.isEmpty()) {
+                ids.add(retired.shard().id());
+            } else {
+                ids.remove(retired.shard().id());
+                blocked.add(retired.shard().id());
             }
         }
-        show();
+        return ids;
     }
 
     /** The list needs only the right {@code monitor}. If it is refused, a check names the right for a recovery. */
@@ -94,25 +126,32 @@ final class RecoverAll {
     /** A root that needs no recovery soon has a leader, as after an interrupted recovery. */
     private void planRoot() throws IOException {
         if (!check(ROOT)) {
-            String refusal = refusals.remove(ROOT);
+            String refusal = String.valueOf(refusals.remove(ROOT));
+            if (refusal.contains("has no shards")) {
+                throw new Failure(refusal);
+            }
             var _ = shards.await(
-                    "The root has no leader, and cannot be recovered: " + withoutStop(refusal),
+                    "The root has no leader, and cannot be recovered: " + refusal.replaceFirst("\\.$", ""),
                     _ -> !shards.rootLacksLeader());
         }
     }
 
-    private static String withoutStop(@Nullable String sentence) {
-        return String.valueOf(sentence).replaceFirst("\\.$", "");
-    }
-
     /** The list lacks the child of a split that no replica has applied. */
-    private static SortedSet<Integer> leaderless(ShardStatus status, boolean withRoot) {
+    private SortedSet<Integer> leaderless(ShardStatus status, boolean withRoot) {
         SortedSet<Integer> ids = new TreeSet<>(withRoot ? Set.of(ROOT) : Set.of());
-        status.shards().stream().filter(shard -> shard.leader() == null).forEach(shard -> ids.add(shard.id()));
+        awaited.clear();
+        Stream.concat(status.shards().stream(), status.retired().stream().map(ShardStatus.Retired::shard))
+                .filter(shard -> shard.leader() == null)
+                .forEach(shard -> ids.add(shard.id()));
         for (ShardJob job : status.jobs()) {
             Integer child = job.child();
-            if (child != null && job.isRunning() && ids.contains(job.shard()) && status.shard(child) == null) {
+            if (child == null || !job.isRunning() || status.shard(child) != null) {
+                continue;
+            } else if (ids.contains(job.shard())) {
                 ids.add(child);
+            } else if (recoveries.containsKey(job.shard())) {
+                ids.add(child);
+                awaited.add(child);
             }
         }
         return ids;
@@ -121,6 +160,7 @@ final class RecoverAll {
     /** Returns whether a group can be recovered. */
     private boolean check(int id) {
         try {
+            removals.remove(id);
             recoveries.put(id, shards.recover(id, null, false));
             refusals.remove(id);
             return true;
@@ -134,6 +174,10 @@ final class RecoverAll {
                 throw e;
             }
             refusals.put(id, String.valueOf(e.getMessage()));
+            recoveries.computeIfPresent(id, (_, plan) -> plan.recovered() ? plan : null);
+            if (says(id, "Remove it with")) {
+                removals.add(id);
+            }
             return false;
         }
     }
@@ -143,7 +187,7 @@ final class RecoverAll {
                 && Stream.of(codes).anyMatch(code -> code.code().equals(refused.code()));
     }
 
-    private void show() {
+    private void show(ShardStatus status) {
         if (!recoveries.isEmpty()) {
             Table table = new Table().texts("SHARD", "FROM", "LAST ENTRY", "DO NOT RUN");
             recoveries.forEach((id, plan) -> table.add(
@@ -153,58 +197,93 @@ final class RecoverAll {
                     Printable.line(String.join(" ", plan.lost()))));
             table.lines().forEach(console::say);
         }
-        children.forEach(child -> console.say("A running " + (merged.contains(child) ? "merge" : "split")
-                + " creates shard " + child + ". It is recovered too, if it gets no leader."));
-        refusals.forEach((id, why) -> console.say("Shard " + id + " is left out. " + why));
+        for (ShardJob job : status.jobs()) {
+            Integer child = job.child();
+            if (child != null
+                    && job.isRunning()
+                    && recoveries.containsKey(job.shard())
+                    && refusals.remove(child) != null) {
+                console.say("A running " + (job.kind().equals("merge") ? "merge" : "split") + " creates shard " + child
+                        + ". It is recovered too, if it gets no leader.");
+            }
+        }
+        refusals.forEach((id, why) -> console.say("Shard " + id
+                + (isLeftOut(id)
+                        ? " is left out. " + why
+                        : removals.contains(id)
+                                ? " is retired, and is removed once other shards serve its keys."
+                                : " depends on the recovery of these.")));
+        gaps.forEach(gap -> console.say("No shard has " + ShardText.keys(gap) + "."));
     }
 
-    /** Returns the ids of the groups that can be recovered. */
+    private boolean says(int id, String words) {
+        return refusals.getOrDefault(id, "").contains(words);
+    }
+
+    private boolean waitsForAnother(int id) {
+        return removals.contains(id) || says(id, " first");
+    }
+
+    private boolean isLeftOut(int id) {
+        return !removals.contains(id) && (!waitsForAnother(id) || recoveries.isEmpty());
+    }
+
+    /** Returns the ids of the groups that can be recovered or removed. */
     Set<Integer> planned() {
-        return recoveries.keySet();
+        Set<Integer> ids = new TreeSet<>(recoveries.keySet());
+        ids.addAll(removals);
+        return ids;
     }
 
+    /** Returns whether the plan leaves a shard without a leader, or a range without a shard. */
     boolean hasRefusals() {
-        return !refusals.isEmpty();
+        return refusals.keySet().stream().anyMatch(this::isLeftOut)
+                || gaps.stream().anyMatch(gap -> gap.retired() == null || !recoveries.containsKey(gap.retired()));
     }
 
-    /** A shard that fails does not hold up the others. */
-    void carryOut() throws IOException {
-        List<ShardRecovery> plans = List.copyOf(recoveries.values());
-        for (int i = 0; i < plans.size(); i++) {
-            ShardRecovery plan = plans.get(i);
-            if (!recover(plan, " (" + (i + 1) + " of " + plans.size() + ")") && plan.shard() == ROOT) {
+    /** Carries out the plan. A shard that fails does not hold up the others. */
+    void carryOut() {
+        List<Integer> ids = List.copyOf(recoveries.keySet());
+        for (int i = 0; i < ids.size(); i++) {
+            int id = ids.get(i);
+            // The plan is older than the recoveries before this one.
+            if ((id == ROOT || check(id)) && !recover(id, " (" + (i + 1) + " of " + ids.size() + ")") && id == ROOT) {
                 return;
             }
         }
-        for (int child : children) {
-            try {
-                var _ = shards.await(
-                        "Shard " + child + " has neither a leader nor a replica",
-                        status -> !lacksLeader(child, status) || check(child));
-            } catch (Failure e) {
-                console.say(String.valueOf(e.getMessage()));
+        isConfirmed = true;
+    }
+
+    /** Takes a step that the earlier ones have made possible. Returns false if there is none. */
+    private boolean goOn(ShardStatus status, Set<Integer> ids) {
+        boolean servesAllKeys = gaps.isEmpty() && status.shards().stream().allMatch(shard -> shard.leader() != null);
+        for (int id : ids) {
+            if (!tried.contains(id)
+                    && (check(id) ? recover(id, "") : servesAllKeys && removals.contains(id) && remove(id))) {
+                return true;
             }
-            ShardRecovery plan = recoveries.get(child);
-            if (plan != null) {
-                var _ = recover(plan, "");
-            }
+        }
+        return false;
+    }
+
+    private boolean remove(int id) {
+        try {
+            var _ = shards.restore(id, null, true, true); // Without a node, no shard with keys can be emptied.
+            console.say("Removed the retired shard " + id + ".");
+            return tried.add(id);
+        } catch (Failure e) {
+            refusals.put(id, String.valueOf(e.getMessage()));
+            return false;
         }
     }
 
-    private static boolean lacksLeader(int child, ShardStatus status) {
-        ShardStatus.Shard listed = status.shard(child);
-        return listed != null
-                ? listed.leader() == null
-                : status.jobs().stream()
-                        .anyMatch(
-                                job -> job.isRunning() && Integer.valueOf(child).equals(job.child()));
-    }
-
-    private boolean recover(ShardRecovery plan, String count) {
+    private boolean recover(int id, String count) {
+        ShardRecovery plan = Objects.requireNonNull(recoveries.get(id));
         String name = RecoverCommand.name(plan.shard());
         console.say("Recovering " + name + " from node " + Printable.of(plan.from()) + count + "...");
         try {
             recoveries.put(plan.shard(), shards.recover(plan.shard(), plan.from(), true));
+            tried.removeIf(other -> says(other, " first"));
             return true;
         } catch (Failure e) {
             String why = String.valueOf(e.getMessage());
@@ -213,28 +292,48 @@ final class RecoverAll {
                 console.say("Skipping " + name + ": another request recovers it, or it has a majority again.");
             } else {
                 refusals.put(plan.shard(), why);
-                console.say("The recovery of " + name + " has failed. " + why);
+                console.say("The recovery of " + name + (waitsForAnother(id) ? " must wait. " : " has failed. ") + why);
             }
+            tried.add(id);
             return false;
         }
     }
 
     /** Returns whether no running node has a replica from which a group could be recovered. */
     private boolean needsBackup(int id) {
-        return refusals.getOrDefault(id, "").contains("restore a backup");
+        return says(id, "restore a backup") && !waitsForAnother(id) && !awaited.contains(id);
     }
 
-    /** Waits for the leaders of all groups that can get one. Returns whether the root and all shards have a leader. */
+    /**
+     * Waits for the leaders of all groups that can get one, and continues a confirmed plan meanwhile. Returns whether
+     * the root and all shards have a leader, and each key has a shard.
+     */
     boolean awaitLeaders() throws IOException {
+        AtomicBoolean hasGoneOn = new AtomicBoolean(true);
         try {
-            var _ = shards.await("Some shards have no leader", status -> {
-                leaderless = leaderless(status, shards.rootLacksLeader());
-                return leaderless.stream().allMatch(this::needsBackup);
-            });
-            return leaderless.isEmpty();
+            while (hasGoneOn.getAndSet(false)) {
+                finalLooks = 0;
+                var _ = shards.await("Some shards have no leader", status -> {
+                    Set<Integer> ids = look(status, shards.rootLacksLeader());
+                    hasGoneOn.set(isConfirmed && goOn(status, ids));
+                    finalLooks = isStuck() ? finalLooks + 1 : 0;
+                    return hasGoneOn.get() || isWhole() || finalLooks >= FINAL_LOOKS;
+                });
+            }
+            return isWhole();
         } catch (Failure e) {
             return false;
         }
+    }
+
+    private boolean isWhole() {
+        return leaderless.isEmpty() && gaps.isEmpty();
+    }
+
+    /** Returns whether all that is left waits for data that no running node has. */
+    private boolean isStuck() {
+        return (!gaps.isEmpty() || leaderless.stream().anyMatch(this::needsBackup))
+                && leaderless.stream().allMatch(id -> needsBackup(id) || waitsForAnother(id) || blocked.contains(id));
     }
 
     /** Names the groups without a leader at the last look, and their remedies. */
@@ -250,7 +349,14 @@ final class RecoverAll {
                     "No running node can recover " + lost + ". Start a node that has the data, or restore a"
                             + " backup. 'varve restore --shard' restores a shard alone; see docs/operations/restore-shards.md.");
         }
-        if (!open.isEmpty() || lost.isEmpty()) {
+        gaps.forEach(gap -> sentences.add("No shard has " + ShardText.keys(gap) + "."));
+        if (!gaps.isEmpty()) {
+            sentences.add(
+                    "Start a node that had them, and run the command again. Or give them an empty shard with 'varve shards recover "
+                            + Math.max(1, unusedId)
+                            + " --from NODE --empty', and fill it with 'varve restore --into'.");
+        }
+        if (!open.isEmpty() || sentences.isEmpty()) {
             sentences.add("No leader is confirmed for " + (open.isEmpty() ? "the recovered groups" : open)
                     + ". Run the command again for a new plan, or see 'varve doctor'.");
         }

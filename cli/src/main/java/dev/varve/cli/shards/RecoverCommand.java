@@ -228,6 +228,18 @@ final class RecoverCommand implements Callable<Integer> {
 
     /** Only the lost replicas of a target and those of its source know whether a logged merge was given up. */
     private void warnOfMerges(Set<Integer> recovered, ShardStatus status) {
+        for (ShardStatus.Retired partner : status.retired()) {
+            ShardStatus.Shard merged = status.shard(partner.mergedInto());
+            if (recovered.contains(partner.shard().id())
+                    && merged != null
+                    && merged.leader() == null
+                    && !recovered.contains(merged.id())) {
+                console.say("Warning: if no running node has shard " + merged.id()
+                        + ", it is given up with all writes since its merge, and the keys of shard "
+                        + partner.shard().id()
+                        + " get a new shard. To keep these writes, start its nodes, or restore it from a log archive.");
+            }
+        }
         for (ShardJob job : status.jobs()) {
             Integer partner = job.partner();
             ShardStatus.Shard source = partner == null ? null : status.shard(partner);

@@ -27,7 +27,7 @@ public record AttemptId(int home, long term, long number) {
                 .array();
     }
 
-    static AttemptId ofKey(byte[] key) {
+    public static AttemptId ofKey(byte[] key) {
         ByteBuffer in = ByteBuffer.wrap(key).position(1);
         return new AttemptId(in.getInt(), in.getLong(), in.getLong());
     }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -92,9 +93,19 @@ public record Descriptor(
 
     /** Returns whether a range has no foreign key. */
     public boolean has(KeyRange keys) {
+        return contains(range, keys);
+    }
+
+    /** Returns whether a range lies within the {@link #lastRange}. */
+    public boolean had(KeyRange keys) {
+        return contains(lastRange(), keys);
+    }
+
+    private static boolean contains(KeyRange range, KeyRange keys) {
         byte[] end = range.end();
         return keys.isEmpty()
-                || (has(start(keys)) && (end == null || (keys.end() != null && compare(keys.end(), end) <= 0)));
+                || (range.contains(start(keys))
+                        && (end == null || (keys.end() != null && compare(keys.end(), end) <= 0)));
     }
 
     /** Returns the part of a range that belongs to this shard. It may be empty. */
@@ -215,6 +226,15 @@ public record Descriptor(
     @SuppressWarnings("exports") // FrameEncoder is exported only to some modules.
     public FrameEncoder addTo(FrameEncoder frames) {
         return frames.add(FrameKind.PUT, frames.frames() == 0, Frames.SYSTEM, key(id), encode());
+    }
+
+    /** Returns the descriptor of a shard if the present frame writes it, and otherwise null. */
+    @SuppressWarnings("exports")
+    public static @Nullable Descriptor writtenBy(FrameCursor frame, int id) {
+        boolean isRow = frame.kind() == FrameKind.PUT
+                && frame.keyspace() == Frames.SYSTEM
+                && Arrays.equals(frame.key(), key(id));
+        return isRow ? decode(frame.value()) : null;
     }
 
     /** Returns the value of the row. Messages carry the same bytes. */

@@ -140,11 +140,14 @@ public final class MessageIds {
     /** Asks a node to save a copy of its replica before a recovery, or whether that copy fits. */
     public static final int SHARD_SAVE = 121;
 
+    /** Orders a node to make the replica of a shard from another replica that has its keys. */
+    public static final int SHARD_SALVAGE = 122;
+
     /**
      * The highest number that a node answers, which it reports in its status. Nodes of 0.4.0 report {@link #PROGRESS},
      * but also answer the messages of shards up to {@link #SHARD_COMPARE}.
      */
-    public static final int NEWEST = SHARD_SAVE;
+    public static final int NEWEST = SHARD_SALVAGE;
 
     /** The highest number that nodes answer that do not report one. */
     public static final int NEWEST_UNREPORTED = RELEASE;

@@ -8,7 +8,6 @@ import dev.varve.replication.users.ShardUsers;
 import dev.varve.storage.Store;
 import dev.varve.storage.files.UnusableDirectoryException;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -61,15 +60,7 @@ final class HostedShard implements ReplicaLoop.Source<HostedReplica> {
         if (!node.directories().has(shard)) { // The store was given up.
             var _ = node.directories().create(shard, node.options().node(), incarnation);
         }
-        Path directory = node.directories().path(shard);
-        Store store = Store.member(
-                directory,
-                node.sizes(),
-                node.environment(),
-                () -> {
-                    throw new UnusableDirectoryException("it holds no store; stop the node and remove the directory");
-                },
-                node.resources());
+        Store store = openStore();
         RaftTransport transport;
         ShardUsers users;
         try {
@@ -83,6 +74,18 @@ final class HostedShard implements ReplicaLoop.Source<HostedReplica> {
         HostedReplica replica = new HostedReplica(node, host, loop, store, transport, root, users);
         replica.begin();
         return replica;
+    }
+
+    /** Opens the store at its checkpoint. No replica may use it. */
+    Store openStore() {
+        return Store.member(
+                node.directories().path(shard),
+                node.sizes(),
+                node.environment(),
+                () -> {
+                    throw new UnusableDirectoryException("it holds no store; stop the node and remove the directory");
+                },
+                node.resources());
     }
 
     /** A directory that was copied from another node would let two processes vote as one member. */

@@ -16,9 +16,11 @@ import dev.varve.replication.transport.Envelope;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.replication.transport.Timers;
 import dev.varve.replication.users.UserSpread;
+import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.NewEpoch;
+import dev.varve.storage.files.StagedDirectories;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.OwnedThread;
 import java.io.IOException;
@@ -434,7 +436,15 @@ public final class ShardHost {
 
     private boolean mayPrecedeRecovery(int shard) {
         ReplicatedStore last = lastReplica(shard);
-        return last == null ? epoch(shard) > 0 : last.raft().isOutdatedBy(epoch(shard));
+        // A recovery may have given up a shard that is not listed, unless its own log has retired it.
+        boolean isGivenUp = !places.shards().contains(shard)
+                && (last == null
+                        || last.shardView().trouble() != null
+                        || !last.shardView().descriptor().isRetired());
+        int epoch = isGivenUp
+                ? places.shards().stream().mapToInt(places::epoch).max().orElse(0)
+                : epoch(shard);
+        return last == null ? epoch > 0 : last.raft().isOutdatedBy(epoch);
     }
 
     /**
@@ -520,9 +530,10 @@ public final class ShardHost {
      * Gives a shard that has lost all replicas a new one, as the only voter of a higher epoch. This node's old replica
      * is deleted, after a copy is saved. May be repeated. Never blocks.
      *
+     * @param hasDonor true if the order names a replica on this node, and no staged store
      * @param callback receives null once the replica is durable, or why it may not be
      */
-    public void rebirth(LostShards.Rebirth rebirth, Consumer<@Nullable StoreException> callback) {
+    public void rebirth(LostShards.Rebirth rebirth, boolean hasDonor, Consumer<@Nullable StoreException> callback) {
         int shard = rebirth.shard().id();
         order(shard, "restore", callback, view -> {
             HostedShard hosted = shards.get(shard);
@@ -537,12 +548,36 @@ public final class ShardHost {
                     hosted.close();
                 }
                 var _ = saveCopy(shard);
-                lostShards().enter(rebirth, LostShards.Root.of(node(), view));
+                lostShards().enter(hasDonor ? stage(rebirth) : rebirth, LostShards.Root.of(node(), view));
             } finally {
                 shards.remove(shard);
                 start(shard, true);
             }
         });
+    }
+
+    /** Closes the {@link Donor} of an order for a moment. Returns the order for the store that was staged from it. */
+    private LostShards.Rebirth stage(LostShards.Rebirth order) throws IOException {
+        int donor = order.archive();
+        HostedShard hosted = shards.get(donor);
+        if (hosted == null) {
+            throw new StoreException(
+                    Kind.INVALID_ARGUMENT, "node '" + node() + "' no longer has a replica of shard " + donor);
+        }
+        hosted.close();
+        try (Store store = hosted.openStore()) {
+            Donor.stage(
+                    store,
+                    order.shard(),
+                    new StagedDirectories(node.environment(), node.directories().data()));
+        } finally {
+            if (donor != order.shard().id()) {
+                shards.remove(donor);
+                start(donor, false);
+            }
+        }
+        return new LostShards.Rebirth(
+                order.shard(), order.parent(), order.epoch(), order.shard().id());
     }
 
     private LostShards lostShards() {

@@ -2,6 +2,7 @@ package dev.varve.replication.node;
 
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.PreparedRow;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
@@ -9,6 +10,7 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.SplitMark;
@@ -18,6 +20,8 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A replica with data, from which its group could be recovered.
@@ -28,8 +32,11 @@ import java.util.List;
  * @param voters those of the newest configuration in its log
  * @param oldVoters those that an unfinished change replaces; otherwise none
  * @param descriptor as far as it has applied its log
- * @param unappliedChildren the children of the splits in the rest of its log
- * @param frozenTerm the term of the target's leader that has frozen it for a merge; 0 if it is not frozen
+ * @param unappliedChildren the children of the splits in the rest of its log, and one that it has yet to link
+ * @param frozenTerm the term of the target's leader that has frozen it for a merge; 0 if it is not frozen at
+ *     the end of its log
+ * @param last its descriptor at the end of its log. Nodes before 0.6.0 report the applied one
+ * @param splitMicros the cluster time of its last unapplied split, or else of its last entry
  */
 public record Survivor(
         String member,
@@ -43,7 +50,9 @@ public record Survivor(
         List<String> oldVoters,
         Descriptor descriptor,
         List<Integer> unappliedChildren,
-        long frozenTerm) {
+        long frozenTerm,
+        Descriptor last,
+        long splitMicros) {
 
     /** Raft's order of logs: the higher one has all committed entries of the lower one. */
     public static final Comparator<Survivor> BY_LOG =
@@ -53,21 +62,19 @@ public record Survivor(
     static Survivor of(ReplicatedStore replica, boolean runs) throws IOException {
         StateMachine state = replica.store().state();
         LogState end = state.log().state();
-        List<Integer> children = new ArrayList<>();
-        for (long index = state.appliedIndex() + 1; index <= end.lastIndex(); index++) {
-            LogEntry entry = state.log().entry(index);
-            if (entry != null && entry.type() == RecordType.WRITES && SplitMark.isIn(entry.payload())) {
-                for (FrameCursor frames = FrameCursor.trusted(entry.payload()); frames.next(); ) {
-                    if (frames.kind() == FrameKind.SPLIT) {
-                        children.add(SplitMark.decode(frames.value()).child());
-                    }
-                }
-            }
-        }
         if (replica.shardView().trouble() != null) {
             throw new StoreException(StoreException.Kind.IO, "the replica cannot read its descriptor");
         }
-        AttemptId freeze = replica.shardView().prepared().frozenBy();
+        long applied = state.appliedIndex(); // First, so that no entry is missed while the replica applies its log.
+        Descriptor descriptor = replica.shardView().descriptor();
+        Rest rest = new Rest(descriptor, replica.shardView().prepared().frozenBy(), end.timeMicros());
+        Optional.ofNullable(state.pendingSplit()).ifPresent(split -> rest.children.add(split.child()));
+        for (long index = applied + 1; index <= end.lastIndex(); index++) {
+            LogEntry entry = state.log().entry(index);
+            if (entry != null && entry.type() == RecordType.WRITES) {
+                rest.read(entry);
+            }
+        }
         RaftConfiguration members = replica.peers().configuration();
         return new Survivor(
                 replica.store().nodeId(),
@@ -79,9 +86,51 @@ public record Survivor(
                 end.timeMicros(),
                 members.voters(),
                 members.oldVoters(),
-                replica.shardView().descriptor(),
-                children,
-                freeze == null ? 0 : freeze.term());
+                descriptor,
+                rest.children,
+                rest.freeze == null ? 0 : rest.freeze.term(),
+                rest.last,
+                rest.splitMicros);
+    }
+
+    /** What the unapplied entries change. */
+    private static final class Rest {
+        private final List<Integer> children = new ArrayList<>();
+        private Descriptor last;
+        private @Nullable AttemptId freeze;
+        private long splitMicros;
+
+        Rest(Descriptor applied, @Nullable AttemptId freeze, long lastMicros) {
+            this.last = applied;
+            this.freeze = freeze;
+            this.splitMicros = lastMicros;
+        }
+
+        void read(LogEntry entry) throws IOException {
+            for (FrameCursor frame = FrameCursor.trusted(entry.payload()); frame.next(); ) {
+                Descriptor written = Descriptor.writtenBy(frame, last.id());
+                if (written != null) {
+                    last = last.newer(written);
+                } else if (frame.kind() == FrameKind.SPLIT) {
+                    children.add(SplitMark.decode(frame.value()).child());
+                    splitMicros = entry.timeMicros();
+                } else if (frame.keyspace() == Frames.SYSTEM
+                        && frame.keyLength() > 0
+                        && frame.key()[0] == PreparedRow.KIND) {
+                    readPrepared(frame);
+                }
+            }
+        }
+
+        private void readPrepared(FrameCursor frame) {
+            if (frame.kind() == FrameKind.PUT
+                    && PreparedRow.decode(frame.key(), frame.value()).retired() != null) {
+                freeze = AttemptId.ofKey(frame.key());
+            } else if (frame.kind() == FrameKind.DELETE
+                    && AttemptId.ofKey(frame.key()).equals(freeze)) {
+                freeze = null;
+            }
+        }
     }
 
     public String node() {
@@ -109,25 +158,40 @@ public record Survivor(
                 .longBytes(descriptor.encode())
                 .i32(unappliedChildren.size());
         unappliedChildren.forEach(out::i32);
+        if (!last.equals(descriptor)) { // Older nodes ignore these fields.
+            return out.i64(frozenTerm).longBytes(last.encode()).i64(splitMicros).bytes();
+        }
         return (frozenTerm == 0 ? out : out.i64(frozenTerm)).bytes(); // Only from level 9 on.
     }
 
     /** Reads what {@link #encode} has written. Throws an {@link IllegalArgumentException} if it is invalid. */
     public static Survivor decode(byte[] bytes) {
         BodyReader in = new BodyReader(bytes);
+        String member = in.text();
+        int epoch = in.i32();
+        boolean runs = in.u8() != 0;
+        boolean leads = in.u8() != 0;
+        long lastTerm = in.i64();
+        long lastIndex = in.i64();
+        long lastMicros = in.i64();
+        List<String> voters = in.texts();
+        List<String> oldVoters = in.texts();
+        Descriptor descriptor = Descriptor.decode(in.longBytes());
         return new Survivor(
-                in.text(),
-                in.i32(),
-                in.u8() != 0,
-                in.u8() != 0,
-                in.i64(),
-                in.i64(),
-                in.i64(),
-                in.texts(),
-                in.texts(),
-                Descriptor.decode(in.longBytes()),
+                member,
+                epoch,
+                runs,
+                leads,
+                lastTerm,
+                lastIndex,
+                lastMicros,
+                voters,
+                oldVoters,
+                descriptor,
                 readChildren(in),
-                in.i64Or(0));
+                in.i64Or(0),
+                in.hasMore() ? Descriptor.decode(in.longBytes()) : descriptor,
+                in.i64Or(lastMicros));
     }
 
     private static List<Integer> readChildren(BodyReader in) {

@@ -3,8 +3,10 @@ package dev.varve.replication.node;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.commands.Trim;
 import dev.varve.commands.shards.AttemptId;
 import dev.varve.commands.shards.DecisionRow;
 import dev.varve.commands.shards.Descriptor;
@@ -25,9 +27,12 @@ import dev.varve.storage.format.Epochs;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.UserRows;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.log.LogEntry;
+import dev.varve.storage.log.LogState;
 import dev.varve.testkit.CallKind;
 import dev.varve.testkit.CrashMode;
 import dev.varve.testkit.FaultPlan;
@@ -40,11 +45,13 @@ import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Node a has the archive of shard 1, which has the keys below "m", and has begun to copy those of shard 2. */
 class LostShardsTest {
@@ -192,9 +199,72 @@ class LostShardsTest {
     void aPowerCutOrAFailureAtAnyCallLeavesTheWholeReplicaOrAllowsARepetition(boolean cutsPower, int archive)
             throws IOException {
         String old = shards().create(1, "a", 5);
+        Rebirth order = new Rebirth(LOWER, ROOT, 1, archive);
+        AtomicBoolean isDone = new AtomicBoolean();
+        atEachCall(
+                cutsPower,
+                () -> {
+                    isDone.set(false);
+                    enter(order, ClusterLevel.MORE_REDIS);
+                    isDone.set(true);
+                    open(1).close();
+                },
+                () -> {
+                    if (!hasEntered(old, archive)) {
+                        assertThat(isDone).as("a confirmed replica stays").isFalse();
+                        enter(order, ClusterLevel.MORE_REDIS);
+                        assertThat(hasEntered(old, archive)).isTrue();
+                    }
+                });
+    }
+
+    /** The donor's log has a write in the entry of the split, and then the trim. It has applied neither. */
+    @Tag("proof")
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aDonorKeepsItsLogThroughAPowerCutOrAFailureAtAnyCall(boolean cutsPower) throws IOException {
+        enter(new Rebirth(LOWER, ROOT, 1, 1), ClusterLevel.MORE_REDIS);
+        FrameEncoder split = new FrameEncoder(0)
+                .add(FrameKind.PUT, true, Frames.USER, bytes("i"), VALUE)
+                .add(FrameKind.PUT, true, Frames.SYSTEM, Descriptor.key(1), SPLIT.encode());
+        try (Store donor = open(1)) {
+            for (FrameEncoder write : List.of(split, Trim.addTo(new FrameEncoder(0), SPLIT))) {
+                LogState end = donor.state().log().state();
+                var _ = donor.state()
+                        .log()
+                        .append(List.of(new LogEntry(
+                                RecordType.WRITES,
+                                end.lastIndex() + 1,
+                                end.lastTerm(),
+                                end.timeMicros(),
+                                end.nextRevision(),
+                                write.payload())));
+            }
+        }
+        Step stage = () -> {
+            try (Store donor = open(1)) {
+                Donor.stage(donor, last(SPLIT), new StagedDirectories(environment(), DATA));
+            }
+        };
+
+        atEachCall(cutsPower, stage, () -> {
+            stage.run();
+            enter(new Rebirth(last(SPLIT), SPLIT, 2, 3), ClusterLevel.MORE_REDIS);
+            try (Store child = open(3)) {
+                assertThat(keys(child)).containsExactly("h");
+                assertThat(child.get(bytes("i"))).isNotNull();
+            }
+        });
+    }
+
+    private interface Step {
+        void run() throws IOException;
+    }
+
+    /** Lets each call of a step fail in turn, cuts the power, and runs the check. */
+    private void atEachCall(boolean cutsPower, Step step, Step check) throws IOException {
         SimulatedFileSystem before = disk;
         List<CrashMode> modes = List.of(CrashMode.values());
-        Rebirth order = new Rebirth(LOWER, ROOT, 1, archive);
         int stride = Seeds.stride();
         for (int nth = 1 + Seeds.offset(stride); ; nth += stride) {
             disk = before.afterPowerCut(random, modes.getFirst());
@@ -203,20 +273,13 @@ class LostShardsTest {
             var _ = cutsPower
                     ? disk.faults().crashAt(calls, 1, 0.5)
                     : disk.faults().failOnce(calls, 1, FaultPlan::inputOutputError);
-            boolean isDone = false;
             try {
-                enter(order, ClusterLevel.MORE_REDIS);
-                isDone = true;
-                open(1).close();
+                step.run();
             } catch (IOException | StoreException | SimulatedCrash e) {
                 assertThat(left[0]).as("%s", e).isNotPositive();
             }
             disk = disk.afterPowerCut(random, modes.get(random.nextInt(modes.size())));
-            if (!hasEntered(old, archive)) {
-                assertThat(isDone).as("a confirmed replica stays, call %d", nth).isFalse();
-                enter(order, ClusterLevel.MORE_REDIS);
-                assertThat(hasEntered(old, archive)).isTrue();
-            }
+            assertThatCode(check::run).as("after a fault at call %d", nth).doesNotThrowAnyException();
             if (left[0] > 0) {
                 return;
             }

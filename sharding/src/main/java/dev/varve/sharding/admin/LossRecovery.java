@@ -2,18 +2,14 @@ package dev.varve.sharding.admin;
 
 import dev.varve.commands.Sender;
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.shards.RestoredRow;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.LostShards.Archive;
-import dev.varve.replication.node.LostShards.Rebirth;
 import dev.varve.replication.node.ReplicaCopy;
 import dev.varve.replication.node.ShardHost;
-import dev.varve.replication.rpc.Backoff;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Deadline;
-import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
@@ -24,6 +20,7 @@ import dev.varve.sharding.jobs.LossCheck;
 import dev.varve.sharding.jobs.LossPlan;
 import dev.varve.sharding.jobs.RecoveryCheck;
 import dev.varve.sharding.jobs.RequestCheck;
+import dev.varve.sharding.jobs.Successors;
 import dev.varve.sharding.jobs.Survey;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
@@ -50,32 +47,19 @@ final class LossRecovery {
             Codec.ofFields(LossRecovery::writeArchive, LossRecovery::readArchive)
                     .orFailure());
 
-    /** Orders a node to make the replica that the catalogue awaits from it. */
-    static final Rpc<Rebirth, Empty> REBIRTH = Rpc.of(
-                    MessageIds.SHARD_REBIRTH,
-                    Codec.ofFields(LossRecovery::writeOrder, LossRecovery::readOrder),
-                    Codec.OUTCOME)
-            .repeatable()
-            .retryingIf(failure -> Tasks.reason(failure).kind() == Kind.OVERLOADED);
-
-    private static final long CURRENT_MILLIS = 10_000;
-
     private final ShardHost host;
     private final Peers peers;
     private final MapKeeper keeper;
     private final JobHandlers jobs;
-    private final JobRequests requests;
     private final Recovery recovery;
 
-    LossRecovery(ShardHost host, MapKeeper keeper, JobHandlers jobs, JobRequests requests, Recovery recovery) {
+    LossRecovery(ShardHost host, MapKeeper keeper, JobHandlers jobs, Recovery recovery) {
         this.host = host;
         this.peers = host.peers();
         this.keeper = keeper;
         this.jobs = jobs;
-        this.requests = requests;
         this.recovery = recovery;
         host.serve(STAGED, this::staged);
-        host.serve(REBIRTH, order -> peers.tasks().start(() -> enter(order)));
     }
 
     /** See {@link ShardAdmin#recoverLost}. Waits. */
@@ -96,8 +80,8 @@ final class LossRecovery {
         String chosen = plan.node();
         if (confirmed && chosen != null) {
             Deadline last = deadline.minus(Recovery.ANSWER_MILLIS);
-            order(chosen, plan.order(), last);
-            recovery.awaitLeader(shard, plan.row().epoch(), Set.of(chosen), () -> {}, last);
+            recovery.rebirths().order(Rebirths.REBIRTH, chosen, plan.order(), last);
+            recovery.awaitLeader(plan.row().id(), plan.row().epoch(), Set.of(chosen), () -> {}, last);
         }
         return plan;
     }
@@ -113,7 +97,8 @@ final class LossRecovery {
         }
         List<String> nodes = recovery.nodes(shard);
         Catalogue catalogue = keeper.catalogue();
-        RecoveryCheck.checkBasics(shard, node, catalogue, nodes);
+        LossPlan ofGap = isEmpty && !catalogue.shards().contains(shard) ? Successors.empty(node, catalogue) : null;
+        RecoveryCheck.checkBasics(ofGap == null ? shard : Descriptor.ROOT, node, catalogue, nodes);
         Recovery.Inspection replicas = recovery.inspect(nodes, shard);
         DescriptorSearch.Found found = recovery.search().ask(replicas.answering(), shard);
         found.failures().forEach((name, failure) -> {
@@ -127,9 +112,18 @@ final class LossRecovery {
         if (node != null && !replicas.answering().contains(node)) {
             throw RequestCheck.invalid("node '" + node + "' does not answer", "Start it");
         }
+        if (ofGap != null) {
+            recovery.requireSalvage(replicas.answering());
+        }
         long incarnation = Survey.root(host).store().incarnation();
-        LossPlan plan = new LossCheck(shard, replicas.survivors(), found.known(), catalogue, incarnation)
-                .plan(node, isEmpty ? null : (name, id) -> archive(name, id, deadline));
+        LossPlan plan = ofGap != null
+                ? ofGap
+                : new LossCheck(shard, replicas.survivors(), found.known(), catalogue, incarnation)
+                        .plan(node, isEmpty ? null : (name, id) -> archive(name, id, deadline));
+        Successors.requireNoDonor(
+                plan.row().descriptor().lastRange(),
+                catalogue,
+                id -> recovery.inspect(nodes, id).survivors());
         jobs.survey().checkRecovery(plan.row());
         return plan;
     }
@@ -146,42 +140,10 @@ final class LossRecovery {
         }
     }
 
-    private void order(String node, Rebirth order, Deadline deadline) {
-        Backoff backoff = new Backoff(deadline);
-        while (true) {
-            try {
-                var _ = peers.call(node, ShardHost.NODE, REBIRTH, order, deadline);
-                return;
-            } catch (StoreException e) {
-                StoreException unfinished = new StoreException(
-                        Kind.OUTCOME_UNKNOWN,
-                        "the recovery of shard " + order.shard().id() + " was ordered, but has not ended: "
-                                + e.getMessage() + ". Repeat the command",
-                        e);
-                if (!REBIRTH.mayPass().test(e)) {
-                    throw unfinished;
-                }
-                backoff.pauseOrThrow(unfinished);
-            }
-        }
-    }
-
     // ---- Answers to other nodes ----
 
     private CompletableFuture<Optional<Archive>> staged(int shard) {
         return peers.tasks().startOnDisk(() -> Optional.ofNullable(host.staged(shard)));
-    }
-
-    /** A late order must not make a second replica of its epoch, after the first one has moved away. */
-    private Empty enter(Rebirth order) {
-        var _ = Tasks.join(requests.current(peers.in(CURRENT_MILLIS)));
-        Catalogue.Listed row = keeper.catalogue().listed(order.shard().id());
-        if (row == null || row.epoch() != order.epoch()) {
-            throw new StoreException(Kind.BLOCKED, "another request has replaced it");
-        } else if (row.voters().equals(RestoredRow.awaiting(host.node()))) {
-            Tasks.await(done -> host.rebirth(order, done));
-        }
-        return Empty.EMPTY;
     }
 
     private static BodyWriter writeArchive(BodyWriter out, Optional<Archive> staged) {
@@ -196,19 +158,5 @@ final class LossRecovery {
         return in.u8() == 0
                 ? Optional.empty()
                 : Optional.of(new Archive(Descriptor.decode(in.longBytes()), in.i64(), in.i64()));
-    }
-
-    private static BodyWriter writeOrder(BodyWriter out, Rebirth order) {
-        Descriptor parent = order.parent();
-        return out.longBytes(order.shard().encode())
-                .optionalBytes(parent == null ? null : parent.encode())
-                .i32(order.epoch())
-                .i32(order.archive());
-    }
-
-    private static Rebirth readOrder(BodyReader in) {
-        Descriptor shard = Descriptor.decode(in.longBytes());
-        byte[] parent = in.optionalBytes();
-        return new Rebirth(shard, parent == null ? null : Descriptor.decode(parent), in.i32(), in.i32());
     }
 }

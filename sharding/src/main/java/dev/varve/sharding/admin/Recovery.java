@@ -25,12 +25,15 @@ import dev.varve.sharding.jobs.RecoveryCheck;
 import dev.varve.sharding.jobs.RecoveryPlan;
 import dev.varve.sharding.jobs.Request;
 import dev.varve.sharding.jobs.RequestCheck;
+import dev.varve.sharding.jobs.Salvage;
+import dev.varve.sharding.jobs.SalvageCheck;
 import dev.varve.sharding.jobs.Survey;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.io.IoErrors;
 import java.io.IOException;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -55,7 +58,7 @@ import org.jspecify.annotations.Nullable;
  *       ports for that, and the recovery of a shard would meanwhile take them for lost.
  * </ol>
  *
- * <p>Thread-safe.
+ * <p>A {@link Salvage} takes the same steps, but its order makes a new store. Thread-safe.
  */
 final class Recovery {
 
@@ -84,6 +87,7 @@ final class Recovery {
     private final JobRequests requests;
     private final DescriptorSearch search;
     private final CopyRequests copies;
+    private final Rebirths rebirths;
     private final RandomGenerator random;
 
     /** The last claim to the root that this node has granted. Guarded by the monitor. */
@@ -92,7 +96,11 @@ final class Recovery {
     private record Grant(Question.Claim claim, Deadline end) {}
 
     /** A plan, with the new row of its group and the nodes that have a replica. */
-    private record Found(RecoveryPlan plan, Catalogue.Listed row, Set<String> nodes) {}
+    private record Found(
+            RecoveryPlan plan,
+            Catalogue.Listed row,
+            Set<String> nodes,
+            @Nullable Salvage salvage) {}
 
     /** @param survivors the usable replicas of a group, by their nodes */
     record Inspection(Map<String, Survivor> survivors, Set<String> answering) {}
@@ -105,12 +113,17 @@ final class Recovery {
         this.requests = requests;
         this.search = new DescriptorSearch(host, keeper);
         this.copies = new CopyRequests(host, keeper);
+        this.rebirths = new Rebirths(host, keeper, requests);
         this.random = random;
         host.serve(CALL, question -> peers.tasks().startOnDisk(() -> answer(question)));
     }
 
     DescriptorSearch search() {
         return search;
+    }
+
+    Rebirths rebirths() {
+        return rebirths;
     }
 
     CopyRequests copies() {
@@ -132,7 +145,7 @@ final class Recovery {
         while (true) {
             Deadline patience = JobRequests.patience(deadline);
             Found found = patiently(patience, () -> plan(shard, from, sender, patience));
-            saved.accept(copies.ask(shard, found.nodes, confirmed, deadline));
+            saved.accept(copies.ask(found.plan.survivor().descriptor().id(), found.nodes, confirmed, deadline));
             if (!confirmed) {
                 return found.plan;
             }
@@ -143,6 +156,11 @@ final class Recovery {
                 claim(new Question.Claim(epoch, survivor.node()), found.nodes);
             } else if (!reserve(found.row, sender, deadline)) {
                 continue;
+            } else if (found.salvage != null) {
+                Deadline last = deadline.minus(ANSWER_MILLIS);
+                rebirths.order(Rebirths.SALVAGE, survivor.node(), found.salvage.order(), last);
+                awaitLeader(found.row.id(), epoch, Set.of(survivor.node()), () -> {}, last);
+                return found.plan;
             }
             Order order = new Order.Recover(survivor.node(), shard, epoch, survivor.member(), member);
             // The last attempt must end before the deadline, so that the operator learns what is missing.
@@ -190,24 +208,60 @@ final class Recovery {
         Catalogue catalogue = keeper.catalogue();
         List<String> nodes = nodes(shard);
         // A root without a leader may have yet to apply the rows of the newest shards.
-        RecoveryCheck.checkBasics(isPreview ? Descriptor.ROOT : shard, from, catalogue, nodes);
+        if (catalogue.isEnabled() || !enablesShards(nodes)) {
+            RecoveryCheck.checkBasics(isPreview ? Descriptor.ROOT : shard, from, catalogue, nodes);
+        }
         Inspection replicas = inspect(nodes, shard);
         Map<String, Survivor> survivors = replicas.survivors;
-        String chosen = from == null ? RecoveryCheck.best(survivors, host.node()) : from;
         KnownShards known = search.ask(replicas.answering, shard).known(); // Older nodes know no merge.
+        if (shard != Descriptor.ROOT) {
+            Map<Integer, Map<String, Survivor>> inspected = new HashMap<>(Map.of(shard, survivors));
+            SalvageCheck check = new SalvageCheck(
+                    shard,
+                    from == null ? host.node() : from,
+                    known,
+                    catalogue,
+                    other -> inspected.computeIfAbsent(other, _ -> inspect(replicas.answering, other).survivors));
+            Salvage salvage = check.plan();
+            if (salvage != null) {
+                String donor = salvage.donor().node();
+                requireSalvage(replicas.answering);
+                if (from != null && !from.equals(donor)) {
+                    throw RequestCheck.invalid(
+                            "node '" + donor + "' has the latest keys of shard " + shard,
+                            "Recover from node '" + donor + "'");
+                }
+                return new Found(salvage.plan(shard), salvage.row(), Set.of(donor), salvage);
+            }
+            known = check.known();
+        }
+        String chosen = from == null ? RecoveryCheck.best(survivors, host.node()) : from;
         RecoveryPlan plan = RecoveryCheck.plan(
                 shard, chosen, survivors, children(shard, known, catalogue, nodes), known.mergeOf(shard), catalogue);
-        RecoveryCheck.requireNoAbandonedMerge(
-                plan.survivor(),
-                known,
-                catalogue,
-                source -> inspect(nodes, source).survivors.values());
         String member = MessageIds.newMember(plan.survivor().node(), random);
-        Catalogue.Listed row = new Catalogue.Listed(plan.survivor().descriptor(), List.of(member), plan.epoch());
+        Catalogue.Listed row = new Catalogue.Listed(plan.survivor().last(), List.of(member), plan.epoch());
         if (shard != Descriptor.ROOT && from != null) {
             jobs.survey().checkRecovery(row);
         }
-        return new Found(plan, row, survivors.keySet());
+        return new Found(plan, row, survivors.keySet(), null);
+    }
+
+    /** Older nodes would neither make such a replica, nor route requests to it. */
+    void requireSalvage(Set<String> nodes) {
+        for (String node : nodes) {
+            if (!host.members().answers(node, MessageIds.SHARD_SALVAGE)) {
+                throw new StoreException(
+                        Kind.BLOCKED,
+                        "node '" + node
+                                + "' is too old to recover these keys; nothing was changed. Upgrade all nodes that run to version 0.6.0");
+            }
+        }
+    }
+
+    /** A root without a leader may have yet to apply the entries that enable shards. */
+    private boolean enablesShards(List<String> nodes) {
+        return inspect(nodes, Descriptor.ROOT).survivors.values().stream()
+                .anyMatch(root -> root.last().isSharded());
     }
 
     /** Returns the nodes that may have a replica. A recovered root lacks each learner while it promotes it. */

@@ -60,7 +60,7 @@ public final class ShardAdmin {
         JobHandlers jobs = new JobHandlers(host, keeper, environment, zone, listener);
         JobRequests requests = new JobRequests(host, keeper, jobs, environment.random());
         Recovery recovery = new Recovery(host, keeper, jobs, requests, environment.random());
-        LossRecovery losses = new LossRecovery(host, keeper, jobs, requests, recovery);
+        LossRecovery losses = new LossRecovery(host, keeper, jobs, recovery);
         return new ShardAdmin(new Node(host.peers(), keeper, requests, recovery, losses));
     }
 

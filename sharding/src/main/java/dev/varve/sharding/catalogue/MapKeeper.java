@@ -68,8 +68,28 @@ public final class MapKeeper implements ShardPlaces {
             }
 
             @Override
-            public void ended(ShardReplica replica) {}
+            public void ended(ShardReplica replica) {
+                if (replica.shard() != Descriptor.ROOT && replica.shardView().trouble() == null && isUndone(replica)) {
+                    forget(replica.shardView().descriptor());
+                }
+            }
         });
+    }
+
+    /** A node that returns after a recovery has replicas of earlier epochs, and of shards that no longer exist. */
+    private boolean isUndone(ShardReplica replica) {
+        Catalogue rows = catalogue();
+        int shard = replica.shard();
+        return replica.shardView().descriptor().id() == shard
+                && (Epochs.of(replica.store().state().appliedTerm()) < rows.epoch(shard)
+                        || !(rows.shards().contains(shard) || rows.isGone(shard)));
+    }
+
+    private void forget(Descriptor undone) {
+        synchronized (this) {
+            map = map.without(undone);
+        }
+        listeners.forEach(Runnable::run);
     }
 
     public ShardMap map() {

@@ -66,7 +66,10 @@ public final class ShardMap {
             byId.put(shard.id(), new Shard(shard, nodesOf(shard, descriptors)));
             Stream.of(shard.mergedFrom(), shard.mergedInto())
                     .filter(Objects::nonNull)
-                    .forEach(merge -> retired.addAll(List.of(merge.target(), merge.source())));
+                    .forEach(merge -> retired.addAll(
+                            catalogue.isGone(merge.merged())
+                                    ? List.of(shard.id())
+                                    : List.of(merge.target(), merge.source())));
         }
         this.root = Objects.requireNonNull(byId.get(Descriptor.ROOT));
         this.sharded = root.descriptor.isSharded();
@@ -169,7 +172,33 @@ public final class ShardMap {
     public ShardMap with(Catalogue rows, Collection<Descriptor> seen) {
         Map<Integer, Descriptor> newest = new HashMap<>();
         byId.forEach((id, shard) -> newest.put(id, shard.descriptor));
+        for (Catalogue.Listed row : rows.listed()) {
+            if (row.epoch() > catalogue.epoch(row.id())) {
+                forget(newest, row.descriptor().range());
+            }
+        }
         seen.forEach(descriptor -> add(newest, descriptor));
+        return of(rows, newest);
+    }
+
+    /** Returns this map without what it has learnt from a replica whose splits and merges a recovery has undone. */
+    ShardMap without(Descriptor undone) {
+        Map<Integer, Descriptor> newest = new HashMap<>();
+        byId.forEach((id, shard) -> newest.put(id, shard.descriptor));
+        forget(newest, undone.lastRange());
+        return of(catalogue, newest);
+    }
+
+    /** A recovery may have undone descriptors with higher versions. True ones are learnt again from their shards. */
+    private static void forget(Map<Integer, Descriptor> newest, KeyRange range) {
+        newest.values()
+                .removeIf(shard -> shard.id() != Descriptor.ROOT
+                        && (shard.lastRange().overlaps(range)
+                                || (shard.mergedInto() != null
+                                        && shard.mergedInto().range().overlaps(range))));
+    }
+
+    private ShardMap of(Catalogue rows, Map<Integer, Descriptor> newest) {
         rows.rows().forEach(shard -> add(newest, shard.descriptor()));
         newest.keySet().removeIf(rows::isGone);
         return new ShardMap(rows, newest, ordered);

@@ -38,13 +38,36 @@ final class Tiling {
     static List<Descriptor> latest(Catalogue catalogue, List<Descriptor> earlier, Map<Integer, Descriptor> newest) {
         Tiling tiling = new Tiling(newest);
         List<Descriptor> listed = listedIn(catalogue);
-        (isTiling(listed) ? listed : earlier).forEach(tiling::addWithSplits);
+        (isTiling(listed) || hasLostRanges(listed, catalogue) ? listed : earlier).forEach(tiling::addWithSplits);
         newest.values().stream()
                 .flatMap(shard -> Stream.of(shard.mergedFrom(), shard.mergedInto()))
                 .filter(Objects::nonNull)
+                .filter(merge -> !catalogue.isGone(merge.merged()))
                 .sorted(Comparator.comparingInt(Merge::merged)) // Both partners have lower ids.
                 .forEach(tiling::apply);
-        return ordered(tiling.tiles.values());
+        return filled(tiling.tiles.values(), catalogue);
+    }
+
+    /** Gives each range without a shard to an id that is gone, so that requests for its keys fail. */
+    private static List<Descriptor> filled(Collection<Descriptor> shards, Catalogue catalogue) {
+        List<Descriptor> all = new ArrayList<>(shards);
+        for (Gap gap : Gap.between(shards)) {
+            all.add(new Descriptor(catalogue.gone().highest(), 0, gap.range(), Descriptor.NO_PARENT, List.of()));
+        }
+        return ordered(all);
+    }
+
+    /** Returns whether the catalogue lacks only ranges that no merge is about to list. */
+    private static boolean hasLostRanges(List<Descriptor> listed, Catalogue catalogue) {
+        List<Gap> gaps = Gap.between(listed);
+        return catalogue.gone().highest() > 0
+                && isTiling(filled(listed, catalogue))
+                && catalogue.retired().stream()
+                        .map(Catalogue.Listed::descriptor)
+                        .filter(shard -> !catalogue.isGone(
+                                Objects.requireNonNull(shard.mergedInto()).merged()))
+                        .noneMatch(shard ->
+                                gaps.stream().anyMatch(gap -> gap.range().overlaps(shard.lastRange())));
     }
 
     /** Returns the listed shards, and those of their children that are yet to be listed. */

@@ -113,7 +113,7 @@ final class JobSteps {
         voters.forEach(member -> byNode.putIfAbsent(MessageIds.node(member), member));
         List<String> wanted = byNode.values().stream().limit(replicas).sorted().toList();
         boolean isPatient = picture.nowMicros() - job.startedMicros() < TimeUnit.MICROSECONDS.convert(PATIENCE);
-        if (wanted.size() < replicas && isPatient) {
+        if (wanted.size() < replicas && isPatient && leader.epoch() == 0) { // No node links a recovered shard.
             return new Action.Wait("only " + wanted.size() + " of " + replicas + " nodes have linked shard " + shard);
         }
         return setVoters(leader, wanted, picture, job.at(Step.TRIM));

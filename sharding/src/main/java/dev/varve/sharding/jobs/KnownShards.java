@@ -26,8 +26,8 @@ public final class KnownShards {
     private final Map<Integer, Merge> merges = new HashMap<>();
 
     public KnownShards(Catalogue catalogue, Collection<Descriptor> seen) {
-        catalogue.rows().forEach(row -> add(row.descriptor()));
-        seen.stream().filter(shard -> !isUndone(shard, catalogue)).forEach(this::add);
+        catalogue.rows().forEach(row -> add(row.descriptor(), catalogue));
+        seen.stream().filter(shard -> !isUndone(shard, catalogue)).forEach(shard -> add(shard, catalogue));
         newest.keySet().removeIf(catalogue::isGone);
     }
 
@@ -47,12 +47,14 @@ public final class KnownShards {
                         || shard.children().stream().anyMatch(child -> child.id() == job.child()));
     }
 
-    private void add(Descriptor shard) {
+    private void add(Descriptor shard, Catalogue catalogue) {
         newest.merge(shard.id(), shard, Descriptor::newer);
         shard.children().forEach(child -> newest.merge(child.id(), shard.first(child), Descriptor::newer));
         for (Merge merge : mergesIn(shard)) {
             newest.merge(merge.merged(), merge.first(), Descriptor::newer);
-            for (int partner : List.of(merge.target(), merge.source())) {
+            // If the merged shard is gone, a recovery may have cancelled the merge for the other partner.
+            for (int partner :
+                    catalogue.isGone(merge.merged()) ? List.of(shard.id()) : List.of(merge.target(), merge.source())) {
                 merges.merge(partner, merge, (one, other) -> one.revision() != 0 ? one : other);
             }
         }

@@ -15,7 +15,6 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.function.IntFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -74,7 +73,6 @@ public final class RecoveryCheck {
                             "Start a node that has one, or " + restore(shard));
         }
         int epoch = requireNoMajority(shard, survivors, catalogue);
-        List<String> running = running(survivors, epoch);
         requireNoRecovery(shard, survivors, catalogue);
         if (!best.node().equals(from)) {
             throw invalid(
@@ -83,7 +81,7 @@ public final class RecoveryCheck {
                             : "node '" + from + "' does not answer, or has no usable replica of " + name(shard),
                     "Recover from node '" + best.node() + "'");
         }
-        if (merge != null && !best.descriptor().isRetired() && !best.hasSplitOff(merge.merged())) {
+        if (merge != null && !best.last().isRetired() && !best.hasSplitOff(merge.merged())) {
             throw isMerged(shard, merge, "and the replica on node '" + from + "' lacks that");
         }
         for (int child : children) {
@@ -94,62 +92,21 @@ public final class RecoveryCheck {
                         "Start a node with a later replica of " + name(shard) + ", or " + restore(shard));
             }
         }
-        List<String> lost = Stream.concat(best.voters().stream(), best.oldVoters().stream())
+        return new RecoveryPlan(shard, epoch + 1, best, lostNodes(best, survivors, epoch));
+    }
+
+    /** Returns the nodes of a replica's other voters that do not run. */
+    static List<String> lostNodes(Survivor best, Map<String, Survivor> survivors, int epoch) {
+        List<String> running = running(survivors, epoch);
+        return Stream.concat(best.voters().stream(), best.oldVoters().stream())
                 .filter(member -> !running.contains(member) && !member.equals(best.member()))
                 .map(MessageIds::node)
                 .distinct()
                 .sorted()
                 .toList();
-        return new RecoveryPlan(shard, epoch + 1, best, lost);
     }
 
-    /**
-     * Refuses a survivor whose log has a merge that was never committed, and that a later leader has given up. The
-     * recovery would commit it. But the source has thawed and keeps its keys, and the merged shard's id may be gone.
-     *
-     * @param replicas asks for the replicas of another shard
-     */
-    public static void requireNoAbandonedMerge(
-            Survivor survivor, KnownShards known, Catalogue catalogue, IntFunction<Collection<Survivor>> replicas) {
-        int shard = survivor.descriptor().id();
-        Descriptor newest = known.descriptor(shard);
-        Job job = catalogue.jobOf(shard);
-        for (int child : survivor.unappliedChildren()) {
-            if (known.mergeOf(shard) != null || (newest != null && LossCheck.hasChild(newest, child))) {
-                continue;
-            }
-            Collection<Survivor> source = job != null && job.kind() == Job.Kind.MERGE && job.child() == child
-                    ? replicas.apply(job.partner())
-                    : List.of();
-            String cause = "the replica on node '" + survivor.node() + "' would create shard " + child + " by a write";
-            String remedy = ". Or stop node '" + survivor.node() + "', and " + restore(shard);
-            if (catalogue.isGone(child) || source.stream().anyMatch(each -> hasThawed(each, survivor))) {
-                throw invalid(
-                        cause + " that the cluster has given up, so some keys would have two shards or none",
-                        "Start a node with a later replica of " + name(shard) + remedy);
-            } else if (job != null && mayHaveThawed(source, survivor)) {
-                throw invalid(
-                        cause + " that the cluster may have given up, since shard " + job.partner()
-                                + " has later entries and no leader",
-                        "Start most nodes of shard " + job.partner() + remedy);
-            }
-        }
-    }
-
-    /** Without a leader a source cannot apply its whole log. It can have thawed only after the decision was logged. */
-    private static boolean mayHaveThawed(Collection<Survivor> source, Survivor target) {
-        return source.stream().noneMatch(Survivor::leads)
-                && source.stream().anyMatch(each -> each.lastMicros() > target.lastMicros());
-    }
-
-    /** A follower without the prepared row may lag. A source is frozen again only after it has thawed. */
-    private static boolean hasThawed(Survivor source, Survivor target) {
-        return source.frozenTerm() == 0
-                ? source.leads() && !source.descriptor().isRetired()
-                : source.frozenTerm() > target.lastTerm();
-    }
-
-    private static String restore(int shard) {
+    static String restore(int shard) {
         return shard == Descriptor.ROOT
                 ? "restore a backup"
                 : "restore a backup of this shard: 'varve restore REPOSITORY --shard " + shard
@@ -211,12 +168,19 @@ public final class RecoveryCheck {
      */
     static List<Catalogue.Change> changes(Catalogue.Listed wanted, Catalogue catalogue, Picture picture) {
         Catalogue.Listed row = catalogue.listed(wanted.id());
-        if (row != null && row.epoch() == wanted.epoch() && row.voters().containsAll(wanted.voters())) {
+        if (row != null
+                && row.epoch() == wanted.epoch()
+                && row.voters().containsAll(wanted.voters())
+                && row.descriptor().parent() == wanted.descriptor().parent()) {
             return List.of(row); // A repetition.
         } else if (row != null && row.epoch() >= wanted.epoch()) {
             throw runsAlready(row.id(), MessageIds.node(row.voters().getFirst()));
         } else if (picture.leader(wanted.id()) != null) {
             throw hasMajority(wanted.id());
+        } else if (Successors.isNew(wanted, catalogue)) {
+            return Successors.listing(wanted, catalogue, picture);
+        } else if (!catalogue.shards().contains(wanted.id()) && !catalogue.isGone(wanted.id())) {
+            throw later("another shard has been created since the check");
         }
         boolean isLost = RestoredRow.isAwaited(wanted.voters());
         if (isLost && wanted.isRetired()) {

@@ -1,12 +1,14 @@
 package dev.varve.sharding.jobs;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Merge;
 import dev.varve.commands.shards.RestoredRow;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Decides what the root's leader must do for recoveries, as pure functions of the catalogue and the reports. */
@@ -73,16 +75,63 @@ final class RecoverySteps {
     static int markOutdated(Picture picture, int shard, int listedEpoch) {
         List<NodeReport.Replica> replicas = picture.replicas(shard);
         int epoch = replicas.stream().mapToInt(NodeReport.Replica::epoch).reduce(listedEpoch, Math::max);
-        for (NodeReport report :
-                epoch == 0 ? List.<NodeReport>of() : picture.reports().values()) {
-            report.replicas()
-                    .computeIfPresent(
-                            shard,
-                            (_, replica) -> replica.report().term() == 0 || replica.epoch() == epoch
-                                    ? replica
-                                    : new NodeReport.Replica(
-                                            replica.node(), replica.report().asOutdated(), null, false, false));
+        for (NodeReport.Replica replica : replicas) {
+            if (replica.report().term() != 0 && replica.epoch() != epoch) {
+                mark(replica, picture);
+            }
         }
         return epoch;
+    }
+
+    /**
+     * Does the same for the shards of the splits and merges that a recovery has undone. Only nodes that return have
+     * them. A child starts in the epoch of its parent, so no true child is older than a shard that still has its keys.
+     */
+    static void markUndone(Picture picture, Catalogue catalogue) {
+        for (int shard : picture.groups()) {
+            for (NodeReport.Replica replica :
+                    isUnknown(shard, catalogue) ? picture.replicas(shard) : List.<NodeReport.Replica>of()) {
+                Descriptor own = replica.descriptor();
+                if (own != null && isKeptInLaterEpoch(inheritedKey(own), replica.epoch(), catalogue, picture)) {
+                    mark(replica, picture);
+                }
+            }
+        }
+    }
+
+    /** Returns whether the catalogue does not know a shard, and all its replicas are marked as outdated. */
+    static boolean isUndone(int shard, Catalogue catalogue, Picture picture) {
+        return isUnknown(shard, catalogue)
+                && picture.replicas(shard).stream()
+                        .allMatch(replica ->
+                                replica.report().equals(replica.report().asOutdated()));
+    }
+
+    private static boolean isUnknown(int shard, Catalogue catalogue) {
+        return shard != Descriptor.ROOT
+                && !catalogue.isGone(shard)
+                && !catalogue.shards().contains(shard);
+    }
+
+    private static byte[] inheritedKey(Descriptor shard) {
+        Merge merge = shard.mergedFrom();
+        return Descriptor.start(merge == null ? shard.lastRange() : merge.targetRange());
+    }
+
+    private static boolean isKeptInLaterEpoch(byte[] key, int epoch, Catalogue catalogue, Picture picture) {
+        Catalogue.Listed owner = catalogue.listedWith(key);
+        return owner != null
+                && owner.epoch() > epoch
+                && picture.replicas(owner.id()).stream()
+                        .map(NodeReport.Replica::descriptor)
+                        .anyMatch(shard -> shard != null && shard.has(key));
+    }
+
+    private static void mark(NodeReport.Replica replica, Picture picture) {
+        Objects.requireNonNull(picture.reports().get(replica.node()))
+                .replicas()
+                .put(
+                        replica.report().shard(),
+                        new NodeReport.Replica(replica.node(), replica.report().asOutdated(), null, false, false));
     }
 }

@@ -438,7 +438,9 @@ final class ShardJobs {
     }
 
     private static int levelFor(List<Catalogue.Change> changes) {
-        boolean merges = changes.stream().anyMatch(change -> change instanceof Job job && job.kind() == Job.Kind.MERGE);
+        boolean merges = changes.stream()
+                .anyMatch(change -> change instanceof Catalogue.Gone
+                        || (change instanceof Job job && job.kind() == Job.Kind.MERGE));
         return merges ? Catalogue.MERGE_LEVEL : Catalogue.LEVEL;
     }
 
@@ -487,21 +489,23 @@ final class ShardJobs {
         Sent sent = now.sent;
         if (sent != null) {
             now.sent = null;
-            perform(now, sent.next.join());
+            perform(now, Coverage.guard(sent.next.join(), catalogue, picture));
             return;
         }
         Action action = job == null ? upkeep(shard, catalogue, picture) : next(job, now, picture);
         if (action == null) {
             work.remove(shard);
         } else if (orders(action).isEmpty() || isDue(now, orders(action))) {
-            perform(now, action);
+            perform(now, Coverage.guard(action, catalogue, picture));
         }
     }
 
-    /** Advances each shard without a job, and each gone shard of which a node still has a replica. */
+    /** Advances each shard without a job, and each gone or undone shard of which a node still has a replica. */
     private void keepUp(Picture picture) {
         Set<Integer> shards = new LinkedHashSet<>(keeper.catalogue().shards());
-        picture.groups().stream().filter(keeper::isGone).forEach(shards::add);
+        picture.groups().stream()
+                .filter(shard -> isOver(shard, keeper.catalogue(), picture))
+                .forEach(shards::add);
         for (int shard : shards) {
             if (keeper.catalogue().jobOf(shard) == null) {
                 advance(shard, picture);
@@ -509,7 +513,7 @@ final class ShardJobs {
         }
         Catalogue catalogue = keeper.catalogue();
         for (int shard : List.copyOf(work.keySet())) {
-            if (catalogue.isGone(shard) && catalogue.jobOf(shard) == null) {
+            if (isOver(shard, catalogue, picture) && catalogue.jobOf(shard) == null) {
                 waits.remove(Retirements.waitKey(shard));
                 if (!shards.contains(shard)) {
                     work.remove(shard);
@@ -518,8 +522,12 @@ final class ShardJobs {
         }
     }
 
+    private static boolean isOver(int shard, Catalogue catalogue, Picture picture) {
+        return catalogue.isGone(shard) || RecoverySteps.isUndone(shard, catalogue, picture);
+    }
+
     private @Nullable Action upkeep(int shard, Catalogue catalogue, Picture picture) {
-        if (catalogue.isGone(shard)) {
+        if (isOver(shard, catalogue, picture)) {
             return Retirements.delete(shard, picture);
         }
         Action action = Upkeep.next(shard, catalogue, picture);

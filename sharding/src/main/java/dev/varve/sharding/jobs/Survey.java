@@ -138,6 +138,7 @@ public final class Survey {
                 throw starting(host);
             }
         });
+        RecoverySteps.markUndone(picture, keeper.catalogue());
         return picture;
     }
 

@@ -35,7 +35,7 @@ class RecoveryBytesTest {
                 Optional.of(new LostShards.Archive(shard, 5, 6)),
                 "002c000000" + "01" + row + "0500000000000000" + "0600000000000000");
         assertBytes(
-                LossRecovery.REBIRTH.request(),
+                Rebirths.REBIRTH.request(),
                 new LostShards.Rebirth(shard, null, 3, 1),
                 row + "00" + "03000000" + "01000000");
     }

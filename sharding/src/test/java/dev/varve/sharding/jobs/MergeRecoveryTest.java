@@ -13,6 +13,7 @@ import dev.varve.commands.shards.Intake;
 import dev.varve.commands.shards.Merge;
 import dev.varve.commands.shards.MergePlan;
 import dev.varve.commands.shards.RestoredRow;
+import dev.varve.replication.node.LostShards;
 import dev.varve.replication.node.LostShards.Archive;
 import dev.varve.replication.node.Survivor;
 import dev.varve.sharding.catalogue.Catalogue;
@@ -55,7 +56,8 @@ class MergeRecoveryTest {
 
     private void survive(Descriptor shard, Integer... unapplied) {
         survivors = Map.of(
-                "c", new Survivor("c:1", 0, true, false, 2, 9, 5, THREE, List.of(), shard, List.of(unapplied), 0));
+                "c",
+                new Survivor("c:1", 0, true, false, 2, 9, 5, THREE, List.of(), shard, List.of(unapplied), 0, shard, 5));
     }
 
     private LossPlan plan(int shard, @Nullable Descriptor archived, Descriptor... seen) {
@@ -174,55 +176,139 @@ class MergeRecoveryTest {
                 .isEmpty();
     }
 
-    /** Checks the survivor of the target beside one replica of the source, which it gets by a message. */
-    private void checkBeside(boolean leads, long frozenTerm, Descriptor... seen) {
-        Survivor source = new Survivor("b:1", 0, true, leads, 2, 9, 5, THREE, List.of(), UPPER, List.of(), frozenTerm);
-        RecoveryCheck.requireNoAbandonedMerge(
-                requireNonNull(survivors.get("c")),
-                new KnownShards(scene.catalogue, List.of(seen)),
-                scene.catalogue,
-                shard -> shard == 2 ? List.of(Survivor.decode(source.encode())) : List.of());
+    /** Plans the recovery of the target beside one replica of the source, which it gets by a message. */
+    private @Nullable Salvage salvageBeside(boolean leads, long frozenTerm, long lastMicros, Descriptor last) {
+        Survivor source = new Survivor(
+                "b:1", 0, true, leads, 2, 9, lastMicros, THREE, List.of(), UPPER, List.of(), frozenTerm, last, 0);
+        return salvage(1, Map.of(1, survivors, 2, Map.of("b", Survivor.decode(source.encode()))));
     }
 
-    @Test
-    void aSurvivorWithADecisionThatALaterLeaderHasGivenUpIsRefused() {
-        beginMerge();
-        survive(LOWER, 3);
-        checkBeside(true, 2);
-        checkBeside(false, 0);
-        checkBeside(true, 0, SOURCE);
-        assertThatThrownBy(() -> checkBeside(true, 0))
-                .as("the source has thawed")
-                .hasMessageContainingAll("has given up", "stop node 'c'", "--restored");
-        assertThatThrownBy(() -> checkBeside(true, 3))
-                .as("a later attempt has frozen the source")
-                .hasMessageContaining("has given up");
-
-        endAsCancelled();
-        assertThatThrownBy(() -> checkBeside(false, 0)).hasMessageContaining("has given up");
-        survive(LOWER);
-        checkBeside(true, 0);
-    }
-
-    @Test
-    void aSurvivorWithADecisionIsRefusedIfTheSourceHasGoneOnAndHasNoLeaderToAsk() {
-        beginMerge();
-        survive(LOWER, 3);
-        Survivor later = new Survivor("b:1", 0, true, false, 2, 9, 6, THREE, List.of(), UPPER, List.of(), 0);
-
-        assertThatThrownBy(() -> RecoveryCheck.requireNoAbandonedMerge(
-                        requireNonNull(survivors.get("c")),
+    private @Nullable Salvage salvage(int shard, Map<Integer, Map<String, Survivor>> replicas) {
+        return new SalvageCheck(
+                        shard,
+                        "a",
                         new KnownShards(scene.catalogue, List.of()),
                         scene.catalogue,
-                        _ -> List.of(later)))
-                .hasMessageContainingAll("may have given up", "Start most nodes of shard 2");
+                        id -> replicas.getOrDefault(id, Map.of()))
+                .plan();
+    }
+
+    @Test
+    void aSurvivorIsRecoveredWithoutADecisionThatALaterLeaderHasGivenUp() {
+        beginMerge();
+        survive(LOWER, 3);
+        Salvage cut = new Salvage(
+                new Catalogue.Listed(LOWER, RestoredRow.awaiting("c"), 1),
+                null,
+                requireNonNull(survivors.get("c")),
+                List.of("a", "b"));
+        assertThat(salvageBeside(true, 2, 6, UPPER)).as("the source is frozen").isNull();
+        assertThat(salvageBeside(false, 0, 5, UPPER)).as("it lags").isNull();
+        assertThat(salvageBeside(false, 0, 6, SOURCE))
+                .as("its log has the finish")
+                .isNull();
+        assertThat(salvageBeside(true, 0, 5, UPPER)).as("it has thawed").isEqualTo(cut);
+        assertThat(salvageBeside(false, 0, 6, UPPER)).as("it has gone on").isEqualTo(cut);
+        assertThat(salvageBeside(true, 3, 5, UPPER))
+                .as("a later attempt has frozen it")
+                .isEqualTo(cut);
+
+        endAsCancelled();
+        assertThat(salvageBeside(false, 0, 5, UPPER)).isEqualTo(cut);
+        survive(LOWER);
+        assertThat(salvageBeside(true, 0, 5, UPPER)).isNull();
     }
 
     @Test
     void aSurvivorMayHaveYetToApplyTheSplitOfAChildThatIsGone() {
         survive(FIRST, 2);
         scene.catalogue = scene.catalogue.with(scene.catalogue.markingGone(List.of(2)));
-        checkBeside(true, 0);
+        assertThat(salvageBeside(true, 0, 5, UPPER)).isNull();
+    }
+
+    @Test
+    void aLostChildGetsTheKeysOfAnyReplicaFromBeforeItsSplit() {
+        survive(FIRST);
+        Survivor old = requireNonNull(survivors.get("c"));
+        Survivor later = new Survivor("b:1", 0, true, false, 2, 20, 5, THREE, List.of(), LOWER, List.of(), 0, LOWER, 5);
+
+        assertThat(requireNonNull(salvage(2, Map.of(1, Map.of("b", later, "c", old))))
+                        .donor())
+                .isEqualTo(old);
+        assertThat(salvage(2, Map.of(1, Map.of("b", later)))).isNull();
+        assertThatThrownBy(() -> salvage(1, Map.of(1, survivors))).hasMessageContaining("recover shard 2 first");
+    }
+
+    /** Version 0.5.0 could cancel a merge that the source then finished. */
+    private void retireSourceIntoNothing() {
+        beginMerge();
+        endAsCancelled();
+        scene.group(SOURCE, THREE);
+        scene.write(new Catalogue.Listed(SOURCE, THREE));
+    }
+
+    private boolean passesGuard(Order order) {
+        Action send = new Action.Send(order, new Action.Wait(""));
+        return Coverage.guard(send, scene.catalogue, scene.picture()).equals(send);
+    }
+
+    @Test
+    void aSourceWhoseMergedShardIsGoneKeepsItsFilesUntilItsSuccessorLeads() {
+        retireSourceIntoNothing();
+        ShardMap map = ShardMap.UNSHARDED.with(scene.catalogue, List.of(Scene.ROOT));
+        assertThat(map.shards()).map(ShardMap.Shard::id).as("the target serves").containsExactly(1, 3);
+        assertThat(map.isRetired(1)).isFalse();
+        assertThat(passesGuard(new Order.Release("a", 2, true))).isFalse();
+        survive(SOURCE);
+        assertThatThrownBy(() -> Successors.requireNoDonor(UPPER.range(), scene.catalogue, _ -> survivors))
+                .as("--empty")
+                .hasMessageContaining("recover 2 --from c");
+
+        Catalogue.Listed successor =
+                requireNonNull(salvage(2, Map.of(2, survivors))).row();
+        scene.request(new Wish.Recover(successor));
+
+        assertShards(1, successor.id());
+        assertThat(scene.catalogue.isGone(2)).isTrue();
+        assertThat(passesGuard(new Order.Delete("c", 2, "c:1"))).isFalse();
+        assertThat(requireNonNull(salvage(successor.id(), Map.of(2, survivors))).order())
+                .as("after an interruption")
+                .isEqualTo(new LostShards.Rebirth(successor.descriptor(), null, 2, 2));
+        Descriptor second = Successors.of(2, UPPER.range(), scene.catalogue);
+        assertThatThrownBy(() -> scene.request(new Wish.Recover(new Catalogue.Listed(second, successor.voters(), 1))))
+                .as("twice at once")
+                .hasMessageContaining("has these keys by now");
+        scene.group(successor.descriptor(), THREE);
+        assertThat(passesGuard(new Order.Delete("c", 2, "c:1"))).isTrue();
+    }
+
+    @Test
+    void aRangeWhoseLastShardIsDeletedCanGetAnEmptyOne() {
+        assertThat(Successors.empty("d", scene.catalogue)).isNull();
+        retireSourceIntoNothing();
+        lose(2);
+        scene.catalogue = scene.catalogue.with(scene.catalogue.markingGone(List.of(2)));
+
+        Catalogue.Listed successor =
+                requireNonNull(Successors.empty("d", scene.catalogue)).row();
+        scene.request(new Wish.Recover(successor));
+
+        assertShards(1, successor.id());
+        assertThat(Successors.empty("d", scene.catalogue)).isNull();
+    }
+
+    @Test
+    void noKeysAreDeletedWhileTheShardThatGotThemHasNoLeader() {
+        scene.replica("c", 1).descriptor = FIRST;
+        List<Order> orders = List.of(new Order.Trim("a", 1, LOWER.version()), new Order.Delete("c", 1, "c:1"));
+        assertThat(orders).allMatch(this::passesGuard);
+
+        lose(2);
+
+        assertThat(orders).noneMatch(this::passesGuard);
+        assertThat(passesGuard(new Order.Delete("b", 1, "b:1")))
+                .as("a replica with only its own keys")
+                .isTrue();
     }
 
     private void endAsCancelled() {

@@ -37,7 +37,20 @@ class RecoveryCheckTest {
 
     private void survive(String member, long term, long index) {
         Survivor survivor = new Survivor(
-                member, Epochs.of(term), runs, leads, term, index, 5, voters, oldVoters, descriptor, unapplied, 0);
+                member,
+                Epochs.of(term),
+                runs,
+                leads,
+                term,
+                index,
+                5,
+                voters,
+                oldVoters,
+                descriptor,
+                unapplied,
+                0,
+                descriptor,
+                5);
         survivors.put(survivor.node(), Survivor.decode(survivor.encode()));
     }
 

@@ -1,5 +1,6 @@
 package dev.varve.storage.engine;
 
+import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.files.RestoreDirectory;
 import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.files.StagedDirectories;
@@ -42,9 +43,22 @@ public final class StagedStore implements Closeable {
 
     /** Opens a copy of the staged store with this manifest. */
     public static StagedStore open(StagedDirectories directories, ManifestState staged) throws IOException {
-        RestoreDirectory copy = directories.copy(staged);
+        return open(directories, staged.shard(), directories.copy(staged));
+    }
+
+    /** Opens a copy of the last checkpoint of a replica. */
+    public static StagedStore ofCheckpoint(StagedDirectories directories, StateMachine replica) throws IOException {
+        // A crash may bring back the files of an earlier hold, so each has its own name.
+        String name = "donor-" + Long.toHexString(replica.environment().random().nextLong());
+        try (HeldFiles held = replica.hold(name, false)) {
+            return open(directories, replica.shard(), directories.copy(held));
+        }
+    }
+
+    private static StagedStore open(StagedDirectories directories, int shard, RestoreDirectory copy)
+            throws IOException {
         try {
-            return new StagedStore(directories, staged.shard(), StoreRestore.open(copy, SIZES), copy);
+            return new StagedStore(directories, shard, StoreRestore.open(copy, SIZES), copy);
         } catch (IOException | RuntimeException | Error e) {
             copy.close();
             throw e;

@@ -214,6 +214,10 @@ public final class HeldFiles implements Closeable {
         return environment.ticker().nanos() - usedNanos;
     }
 
+    Path directory() {
+        return directory;
+    }
+
     /** True once the hold has ended. */
     public boolean hasEnded() {
         return ended != null;

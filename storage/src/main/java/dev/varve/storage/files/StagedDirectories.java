@@ -117,10 +117,19 @@ public final class StagedDirectories {
      * @param state its {@link #state}
      */
     public RestoreDirectory copy(ManifestState state) throws IOException {
+        return copy(state, staged(state.shard()));
+    }
+
+    /** Like the other method, for the held checkpoint of a replica. */
+    public RestoreDirectory copy(HeldFiles held) throws IOException {
+        return copy(held.contents().state(), held.directory());
+    }
+
+    private RestoreDirectory copy(ManifestState state, Path store) throws IOException {
         ManifestState shipped = state.shipped();
         RestoreDirectory copy = RestoreDirectory.lock(environment, newCopy(state.shard()), "staged", shipped);
         try {
-            copy.linkFrom(staged(state.shard()));
+            copy.linkFrom(store);
             return copy;
         } catch (IOException | RuntimeException | Error e) {
             copy.close();

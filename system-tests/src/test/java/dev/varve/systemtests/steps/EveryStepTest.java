@@ -2,14 +2,8 @@ package dev.varve.systemtests.steps;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import ch.qos.logback.classic.Level;
-import ch.qos.logback.classic.Logger;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.systemtests.steps.Disturbance.Kind;
-import dev.varve.testkit.Seeds;
-import dev.varve.testkit.cluster.FailureReport;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.EnumSet;
@@ -17,25 +11,14 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentSkipListMap;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.io.TempDir;
-import org.slf4j.LoggerFactory;
 
 /**
  * Disturbs each procedure at each of its steps. No list of steps is kept: a run without a disturbance finds them.
@@ -51,10 +34,7 @@ import org.slf4j.LoggerFactory;
  */
 @Tag("proof")
 @Timeout(value = 1, unit = TimeUnit.HOURS)
-class EveryStepTest {
-
-    /** A trial mostly waits. */
-    private static final int AT_ONCE = Integer.getInteger("varve.steps.at-once", 4);
+class EveryStepTest extends Trials {
 
     private static final Pattern PROCEDURES = Pattern.compile(System.getProperty("varve.steps.procedures", ""));
 
@@ -65,12 +45,6 @@ class EveryStepTest {
             "change of users | users 1 of the root | partition with resets of ab",
             "spanning write | prepare 1 of shard 2 | wipe of c",
             "transfer of a shard | timeout-now 1 of shard 1 | slow disks and kill of b");
-
-    private static final boolean LOGS = Boolean.getBoolean("varve.steps.log");
-    private static final List<Logger> LOGGERS = Stream.of("ROOT", "com.alipay.sofa.jraft", "varve.audit")
-            .map(name -> (Logger) LoggerFactory.getLogger(name))
-            .toList();
-    private static final Map<Logger, Level> LEVELS = new HashMap<>();
 
     private record Row(Procedure procedure, String step, Disturbance disturbance) {
 
@@ -93,57 +67,20 @@ class EveryStepTest {
         }
     }
 
-    @TempDir
-    Path directory;
-
-    private final long seed = Seeds.fresh();
-    private final BlockingQueue<Layout> layouts = new LinkedBlockingQueue<>();
-
-    @BeforeAll
-    static void silenceTheNodes() {
-        for (Logger logger : LOGS ? List.<Logger>of() : LOGGERS) {
-            LEVELS.put(logger, logger.getLevel());
-            logger.setLevel(Level.OFF);
-        }
-    }
-
-    @AfterAll
-    static void restoreTheLog() {
-        LEVELS.forEach(Logger::setLevel);
-    }
-
     @Test
     void eachProcedureSurvivesADisturbanceAtEachStep() throws Exception {
         String only = System.getProperty("varve.steps.only", "");
         List<Row> rows = only.isEmpty()
                 ? draw(findSteps())
                 : Stream.of(only.split(";", -1)).map(Row::parse).toList();
-        AtomicInteger ended = new AtomicInteger();
-        List<String> outcomes = inParallel(rows, row -> () -> {
-            long began = System.nanoTime();
-            String outcome = attempt(row);
-            System.out.printf(
-                    "%d of %d, %d s: %s: %s%n",
-                    ended.incrementAndGet(),
-                    rows.size(),
-                    TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - began),
-                    row,
-                    outcome);
-            return outcome.startsWith("FAILED") ? row + ": " + outcome : outcome;
-        });
-        assertThat(outcomes.stream().filter(outcome -> outcome.contains("FAILED")))
+        System.out.printf("%d rows%n", rows.size());
+        List<String> outcomes = inParallel(
+                rows,
+                row -> () -> outcome(row, () -> inTrial(row.procedure, trial -> trial.run(row.step, row.disturbance))));
+        assertThat(outcomes.stream().filter(outcome -> outcome.contains(FAILED)))
                 .as("the failed rows, with seed " + seed)
                 .isEmpty();
         assertThat(outcomes).as("how the rows have ended").contains(Trial.End.HELD.name());
-    }
-
-    private String attempt(Row row) {
-        try {
-            return FailureReport.apart(() -> inTrial(
-                    row.procedure, trial -> trial.run(row.step, row.disturbance).name()));
-        } catch (AssertionError | RuntimeException e) {
-            return "FAILED: " + e;
-        }
     }
 
     /** Returns the steps of all procedures. Each step of a job must be among them. */
@@ -201,22 +138,10 @@ class EveryStepTest {
     }
 
     private <T> T inTrial(Procedure procedure, Function<Trial, T> work) throws Exception {
-        Layout free = layouts.poll();
-        Layout layout = free != null ? free : Layout.build(Files.createTempDirectory(directory, "nodes"));
-        try (Trial trial = new Trial(layout, procedure, Files.createTempDirectory(directory, "trial"), seed)) {
-            return work.apply(trial);
-        } finally {
-            layouts.add(layout);
-        }
-    }
-
-    private static <T, R> List<R> inParallel(List<T> items, Function<T, Callable<R>> task) throws Exception {
-        try (ExecutorService threads = Executors.newFixedThreadPool(AT_ONCE)) {
-            List<R> results = new ArrayList<>();
-            for (Future<R> result : threads.invokeAll(items.stream().map(task).toList())) {
-                results.add(result.get());
+        return onLayout(layout -> {
+            try (Trial trial = new Trial(layout, procedure, newDirectory(), seed)) {
+                return work.apply(trial);
             }
-            return results;
-        }
+        });
     }
 }

@@ -80,7 +80,8 @@ record Layout(
                 () -> cluster.catalogue().job(number) != null && cluster.isWhole() && cluster.isInStep());
     }
 
-    private static Map<String, SimulatedFileSystem> disks(Cluster cluster) {
+    /** Cuts the power of a cluster at rest, and returns its disks. */
+    static Map<String, SimulatedFileSystem> disks(Cluster cluster) {
         cluster.until("the cluster is whole", () -> cluster.isWhole() && cluster.isInStep());
         cluster.kill(Cluster.NODES);
         return Cluster.NODES.stream()

@@ -2,6 +2,7 @@ package dev.varve.systemtests.steps;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.varve.cli.CommandRun;
 import dev.varve.replication.node.ReplicaReport;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.server.ClusterSettings;
@@ -47,7 +48,7 @@ final class Machine {
     static final String HOST = "127.0.0.1";
 
     private static final Duration SLOW_SYNC = Duration.ofSeconds(1);
-    private static final StoreOptions SIZES = StoreOptions.defaults()
+    static final StoreOptions SIZES = StoreOptions.defaults()
             .withSegmentBytes(1 << 20)
             .withMemtableBytes(1 << 20)
             .withCacheBytes(1 << 20);
@@ -263,13 +264,20 @@ final class Machine {
     /** Sends a request with the admin secret of the node, which also works without a leader. */
     Answer administer(String line, String body) {
         try {
-            return call(
-                    line,
-                    Files.readAllLines(data.resolve(FileName.ADMIN_SECRET)).getLast(),
-                    body);
+            return call(line, adminSecret(), body);
         } catch (IOException e) {
             return new Answer(0, "no admin secret: " + e);
         }
+    }
+
+    private String adminSecret() throws IOException {
+        return Files.readAllLines(data.resolve(FileName.ADMIN_SECRET)).getLast();
+    }
+
+    /** Runs a command of {@code varve} on this machine, with the admin secret. */
+    CommandRun command(String... arguments) throws IOException {
+        return CommandRun.of(
+                Map.of("VARVE_URL", "http://" + HOST + ":" + httpPort, "VARVE_SECRET", adminSecret()), arguments);
     }
 
     /** Sends a request on a connection of its own. An answer after a power cut does not count. */

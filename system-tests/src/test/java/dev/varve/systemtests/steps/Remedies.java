@@ -88,9 +88,7 @@ final class Remedies {
         return refusal.body().contains("that answers has a usable replica");
     }
 
-    /** The manual names these two cases. */
     private boolean isFinal(Answer refusal) {
-        return refusal.body().contains("cluster has no shards")
-                || refusal.body().contains("is from before the split");
+        return refusal.body().contains("cluster has no shards");
     }
 }

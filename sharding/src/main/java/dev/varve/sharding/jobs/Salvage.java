@@ -1,0 +1,28 @@
+package dev.varve.sharding.jobs;
+
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.node.LostShards;
+import dev.varve.replication.node.Survivor;
+import dev.varve.sharding.catalogue.Catalogue;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The recovery of a range from a replica that has its keys, but cannot go on as it is. A new store is made from the
+ * files and the log of that <em>donor</em>.
+ *
+ * @param row the shard that gets the store, which awaits it from the donor's node
+ * @param parent the parent of that shard; null if it is gone, or goes with this recovery
+ */
+public record Salvage(Catalogue.Listed row, @Nullable Descriptor parent, Survivor donor, List<String> lostNodes) {
+
+    public LostShards.Rebirth order() {
+        return new LostShards.Rebirth(
+                row.descriptor(), parent, row.epoch(), donor.descriptor().id());
+    }
+
+    /** @param shard the one that the operator has named */
+    public RecoveryPlan plan(int shard) {
+        return new RecoveryPlan(shard, row.epoch(), donor, lostNodes);
+    }
+}

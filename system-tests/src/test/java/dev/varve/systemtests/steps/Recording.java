@@ -1,0 +1,171 @@
+package dev.varve.systemtests.steps;
+
+import dev.varve.replication.node.ReplicaReport;
+import dev.varve.storage.log.Log;
+import dev.varve.testkit.SimulatedFileSystem;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
+
+/**
+ * An undisturbed run of a procedure, during which a client writes. Each value is its key.
+ *
+ * @param logs by the ids of the groups
+ * @param after the disks at the end
+ */
+record Recording(
+        Layout layout, Procedure procedure, SortedMap<Integer, GroupLog> logs, Map<String, SimulatedFileSystem> after) {
+
+    /** These are written first. They lie on all sides of the boundaries "f" and "m". */
+    static final List<String> OLD_KEYS = List.of("c", "h", "t");
+
+    /** An old key with this ending is deleted just before the one with the next ending is written. */
+    static final String DELETED = "/deleted";
+
+    static final String FIRST = "/first";
+
+    private static final int WRITES_MAX = 12;
+    private static final Duration WRITE_PAUSE = Duration.ofMillis(25);
+
+    static Recording of(Layout layout, Procedure procedure, Path directory) throws IOException {
+        Recording recording = ofRun(layout, procedure, directory);
+        if (procedure == Procedure.MERGE) {
+            recording.recordDeletion();
+        }
+        return recording;
+    }
+
+    private static Recording ofRun(Layout layout, Procedure procedure, Path directory) throws IOException {
+        try (Trial trial = new Trial(layout, procedure, directory, 0)) {
+            Cluster cluster = trial.cluster;
+            layout.start(cluster);
+            if (procedure != Procedure.ENABLING) {
+                cluster.administer("b", "POST /v1/shards/balancer?paused=true", "");
+            }
+            OLD_KEYS.forEach(key -> put(cluster, key));
+            OLD_KEYS.forEach(key -> put(cluster, key + DELETED));
+            procedure.prepare(trial);
+            awaitEnd(cluster);
+            SortedMap<Integer, GroupLog> logs = new TreeMap<>();
+            read(cluster, logs);
+            logs.replaceAll((_, log) -> new GroupLog(log.entries().lastKey(), log.entries()));
+            cluster.lose(procedure.lost);
+            run(trial, procedure);
+            read(cluster, logs);
+            Map<String, SimulatedFileSystem> after = Layout.disks(cluster);
+            return new Recording(layout, procedure, logs, after);
+        }
+    }
+
+    /** Adds the entries by which the partners of a merge become gone. */
+    private void recordDeletion() throws IOException {
+        try (Cluster cluster = new Cluster(after, layout.directory(), 0)) {
+            cluster.start(Cluster.NODES);
+            awaitEnd(cluster);
+            cluster.administer("b", "POST /v1/shards/balancer?rest=1", "");
+            cluster.until("the partners are deleted", () -> Procedure.DELETION_OF_RETIRED_SHARDS.hasEnded(cluster));
+            read(cluster, new TreeMap<>(logs.headMap(1)));
+        }
+    }
+
+    private static void run(Trial trial, Procedure procedure) {
+        Cluster cluster = trial.cluster;
+        OLD_KEYS.forEach(key -> cluster.administer("b", "DELETE /v1/key?key=" + key + DELETED, ""));
+        OLD_KEYS.forEach(key -> put(cluster, key + FIRST));
+        CompletableFuture<Void> writes = CompletableFuture.runAsync(
+                () -> {
+                    for (int i = 0; i < WRITES_MAX; i++) {
+                        put(cluster, OLD_KEYS.get(i % OLD_KEYS.size()) + "/" + i);
+                        LockSupport.parkNanos(WRITE_PAUSE.toNanos());
+                    }
+                },
+                Thread.ofPlatform().daemon()::start);
+        if (procedure == Procedure.SPANNING_WRITE) {
+            cluster.administer(
+                    "b",
+                    "POST /v1/batch",
+                    Clients.PAIR.stream()
+                            .map(key -> "{\"put\":{\"key\":\"%s\",\"value\":\"%s\"}}".formatted(key, key))
+                            .collect(Collectors.joining(",", "{\"do\":[", "]}")));
+        } else {
+            procedure.run(trial);
+        }
+        writes.join();
+        awaitEnd(cluster);
+        OLD_KEYS.forEach(key -> put(cluster, key + "/last"));
+        if (procedure == Procedure.SPANNING_WRITE || procedure == Procedure.MERGE) {
+            cluster.until("the decision is forgotten", () -> {
+                SortedMap<Integer, GroupLog> logs = new TreeMap<>();
+                read(cluster, logs);
+                return logs.get(1).cuts().stream().anyMatch(cut -> cut.name().startsWith("forget"));
+            });
+        }
+    }
+
+    private static void put(Cluster cluster, String key) {
+        cluster.administer("b", "PUT /v1/key?key=" + key, key);
+    }
+
+    private static void awaitEnd(Cluster cluster) {
+        cluster.until("the cluster is at rest", () -> cluster.isWhole() && cluster.isInStep());
+    }
+
+    /** Adds the applied entries of all replicas. */
+    private static void read(Cluster cluster, SortedMap<Integer, GroupLog> logs) {
+        for (Machine machine : cluster.running()) {
+            for (ReplicaReport report : machine.reports()) {
+                Log log = cluster.replica(machine.name, report.shard())
+                        .store()
+                        .state()
+                        .log();
+                GroupLog recorded =
+                        logs.computeIfAbsent(report.shard(), _ -> new GroupLog(log.firstIndex() - 1, new TreeMap<>()));
+                for (long index = log.firstIndex(); index <= report.appliedIndex(); index++) {
+                    try {
+                        recorded.entries().put(index, log.entry(index));
+                    } catch (IOException e) {
+                        throw new UncheckedIOException(e);
+                    }
+                }
+            }
+        }
+    }
+
+    /** Returns whether a node gets a replica of a group from a checkpoint. */
+    boolean fetches(String node, int group) {
+        return procedure.lost.contains(node)
+                ? group != 0
+                : procedure == Procedure.MOVE && node.equals("d") && group == 1;
+    }
+
+    /** Returns whether a node deletes its replica of a group in the end. */
+    boolean deletes(String node, int group) {
+        return procedure == Procedure.MERGE
+                ? group == 1 || group == 2
+                : procedure == Procedure.MOVE && node.equals("c") && group == 1;
+    }
+
+    /** Returns whether a node has a replica of a group that no split of this procedure creates. */
+    boolean has(String node, int group) {
+        return group == 0
+                || fetches(node, group)
+                || (procedure != Procedure.ENABLING
+                        && group < Layout.VOTERS.size()
+                        && Layout.VOTERS.get(group).contains(node));
+    }
+
+    /** Returns a copy of a node's disk that has all these replicas. */
+    SimulatedFileSystem disk(String node) {
+        return (fetches(node, 1) ? after : procedure == Procedure.ENABLING ? layout.plain() : layout.sharded())
+                .get(node)
+                .killed();
+    }
+}

@@ -1,0 +1,137 @@
+package dev.varve.systemtests.steps;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.sharding.catalogue.Job;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/**
+ * Loses all nodes but one during each kind of job, and during a spanning write. One {@code varve shards recover --all}
+ * must then bring back each key that the survivor has.
+ *
+ * <p>A <em>row</em> is a {@link SurvivorState}. There are tens of thousands, so the seed draws them.
+ *
+ * <ul>
+ *   <li>{@code -Dvarve.survivors.rows=N} draws N rows for each recording. Without it, only the known rows run.
+ *   <li>{@code "-Dvarve.survivors.only=ROW;ROW"} runs the rows that a failure has named.
+ *   <li>{@code -Dvarve.steps.log=true} shows the logs of the nodes.
+ * </ul>
+ */
+@Tag("proof")
+@Timeout(value = 1, unit = TimeUnit.HOURS)
+class SurvivorStatesTest extends Trials {
+
+    /** These rows have found faults. The start of a name is enough. */
+    private static final List<String> KNOWN_ROWS = List.of(
+            "merge | c | 0: job 3 / job 3, 1: intake 2 / intake 2, 2: finish 1 / prepare 1",
+            "merge | c | 0: job 3 / job 3, 1: split 1 / intake 2, 2: finish 1 / prepare 1",
+            "merge | c | 0: job 6 / job 3, 1: intake 1 / before, 2: prepare 1 / before",
+            "merge | c | 0: before / before, 1: writes / before, 2: writes / before",
+            "enabling | c | 0: split 1 / split 1, 1: before / before",
+            "move | b | 0: before / before, 1: before / before, 2: before / before",
+            "split | c | 0: job 2 / job 2, 1: trim 1 / before",
+            "split | c | 0: job 3 / job 3, 1: writes / before",
+            "split | c | 0: before / before, 1: writes / before");
+
+    /** @param survivor the role of each node stands in {@link Layout} */
+    private record Loss(Procedure procedure, String survivor) {
+
+        boolean has(String row) {
+            return row.startsWith(procedure + " | " + survivor + " | ");
+        }
+    }
+
+    /** A merge has by far the most states, so it is recorded several times. */
+    private static Stream<Loss> losses(Job.Kind kind) {
+        return switch (kind) {
+            case ENABLE -> losses(Procedure.ENABLING, "c");
+            case SPLIT -> losses(Procedure.SPLIT, "c", "c");
+            case MERGE -> losses(Procedure.MERGE, "c", "c", "c", "c", "c", "a", "d");
+            case MOVE -> losses(Procedure.MOVE, "b", "c", "d");
+            case REFILL -> losses(Procedure.REFILL, "b", "c");
+        };
+    }
+
+    private static Stream<Loss> losses(Procedure procedure, String... survivors) {
+        return Stream.of(survivors).map(node -> new Loss(procedure, node));
+    }
+
+    @Test
+    void oneRecoveryKeepsEachKeyOfTheSurvivor() throws Exception {
+        int drawn = Integer.getInteger("varve.survivors.rows", 0);
+        String only = System.getProperty("varve.survivors.only");
+        List<String> named = only != null ? List.of(only.split(";", -1)) : drawn > 0 ? List.of() : KNOWN_ROWS;
+        List<Loss> all = Stream.concat(
+                        Stream.of(Job.Kind.values()).flatMap(SurvivorStatesTest::losses),
+                        losses(Procedure.SPANNING_WRITE, "c"))
+                .toList();
+        List<Loss> losses = drawn > 0
+                ? all
+                : all.stream()
+                        .distinct()
+                        .filter(loss -> named.stream().anyMatch(loss::has))
+                        .toList();
+
+        List<String> outcomes = inParallel(
+                        IntStream.range(0, losses.size()).boxed().toList(),
+                        number -> () -> onLayout(layout -> {
+                            Loss loss = losses.get(number);
+                            List<SurvivorState> states = SurvivorState.all(
+                                    Recording.of(layout, loss.procedure, newDirectory()), loss.survivor);
+                            System.out.printf(
+                                    "%s has %d states of node %s%n", loss.procedure, states.size(), loss.survivor);
+                            return Stream.concat(
+                                            named.stream().filter(loss::has).map(row -> find(row, states)),
+                                            draw(states, new Random(seed + number))
+                                                    .limit(drawn))
+                                    .map(state -> outcome(state, () -> SurvivorTrial.run(state)))
+                                    .toList();
+                        }))
+                .stream()
+                .flatMap(List::stream)
+                .toList();
+
+        assertThat(outcomes)
+                .as("the rows with seed " + seed)
+                .isNotEmpty()
+                .hasSizeGreaterThanOrEqualTo(named.size())
+                .filteredOn(outcome -> outcome.contains(FAILED))
+                .isEmpty();
+    }
+
+    private static SurvivorState find(String row, List<SurvivorState> states) {
+        return states.stream()
+                .filter(state -> state.toString().startsWith(row))
+                .findFirst()
+                .orElseThrow(() -> new IllegalArgumentException(
+                        "no state is like '" + row + "'. The last one is: " + states.getLast()));
+    }
+
+    /** Draws the ends of the logs first. Otherwise most rows would have long logs, which can be applied in more ways. */
+    private static Stream<SurvivorState> draw(List<SurvivorState> states, Random random) {
+        Map<String, List<SurvivorState>> byEnds = states.stream()
+                .collect(Collectors.groupingBy(
+                        state -> state.toString().replaceAll(" / [^,]*|(?<=intake) \\d+|(?<=3: ).*", ""),
+                        TreeMap::new,
+                        Collectors.toList()));
+        List<List<SurvivorState>> kinds = new ArrayList<>(byEnds.values());
+        Collections.shuffle(kinds, random);
+        kinds.forEach(kind -> Collections.shuffle(kind, random));
+        return IntStream.range(0, kinds.stream().mapToInt(List::size).max().orElse(0))
+                .boxed()
+                .flatMap(turn ->
+                        kinds.stream().filter(kind -> turn < kind.size()).map(kind -> kind.get(turn)));
+    }
+}
