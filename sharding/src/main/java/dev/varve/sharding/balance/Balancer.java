@@ -68,10 +68,19 @@ public final class Balancer {
                             + " then cannot open the data.");
         }
         RootVotes.plan(draft);
-        replace();
-        count();
+        Set<Integer> inTheWay = Places.inTheWay(draft);
+        Predicate<Shard> hasKeys = shard -> !shard.retires();
+        replace(hasKeys);
+        count(hasKeys);
         zones();
-        drain();
+        drain(hasKeys);
+        if (!waiting) {
+            Predicate<Shard> retired = shard -> shard.retires() && !inTheWay.contains(shard.id());
+            replace(retired);
+            count(retired);
+            drain(retired);
+        }
+        draft.hosts.stream().filter(host -> host.draining).forEach(leaders::drain);
         KeepRule.plan(draft);
         MergeRule.plan(draft);
         size();
@@ -86,10 +95,11 @@ public final class Balancer {
 
     // ---- The rules ----
 
-    private void replace() {
+    private void replace(Predicate<Shard> which) {
         List<Shard> damaged = fewestSurvivorsFirst(Stream.concat(
                         shardsOn(host -> host.lost),
                         shards.stream().filter(shard -> !shard.failed().isEmpty()))
+                .filter(which)
                 .distinct());
         if (!damaged.isEmpty() && draft.hasTooManySilent()) {
             draft.obstacle(
@@ -108,9 +118,9 @@ public final class Balancer {
         }
     }
 
-    private void count() {
+    private void count(Predicate<Shard> which) {
         for (Shard shard : fewestSurvivorsFirst(
-                shards.stream().filter(each -> each.voters().size() != replicas))) {
+                shards.stream().filter(each -> each.voters().size() != replicas).filter(which))) {
             List<Host> voters = draft.voters(shard);
             if (draft.isIdle(shard) && voters.size() < replicas) {
                 copy(Rule.COUNT, shard, null);
@@ -159,17 +169,12 @@ public final class Balancer {
         return false;
     }
 
-    private void drain() {
-        for (Shard shard : fewestSurvivorsFirst(shardsOn(host -> host.draining))) {
+    private void drain(Predicate<Shard> which) {
+        for (Shard shard : fewestSurvivorsFirst(shardsOn(host -> host.draining).filter(which))) {
             draft.voters(shard).stream()
                     .filter(host -> host.draining)
                     .sorted(Comparator.comparing(host -> host.answers))
                     .forEach(host -> leave(Rule.DRAIN, shard, host));
-        }
-        for (Host from : draft.hosts) {
-            if (from.draining) {
-                leaders.drain(from);
-            }
         }
     }
 
@@ -204,7 +209,8 @@ public final class Balancer {
                             Cause.NO_ROOM,
                             shard,
                             host,
-                            "the disk of '" + host.name + "' is too full. Free some space there, or add a node.");
+                            "the disk of '" + host.name + "' is too full. " + retiredOn(List.of(host))
+                                    + "Free some space there, or add a node.");
                 }
                 return;
             }
@@ -236,7 +242,7 @@ public final class Balancer {
                     "'" + full.name + "' has " + full.held + " replicas, and splits stop at "
                             + full.capacity.splitLimit() + ". "
                             + (blamed ? empties + " of them are empty" + whyUnmerged() : "")
-                            + "Add a node, or raise a small --memory.");
+                            + retiredOn(List.of(full)) + "Add a node, or raise a small --memory.");
         } else if (!rests(shard, full)) {
             var _ = moveToBest(Rule.SIZE, shard, full, targets);
         }
@@ -428,14 +434,29 @@ public final class Balancer {
         if (targets.isEmpty()) {
             draft.obstacle(rule, Cause.NO_TARGET, shard.id(), from, () -> noTarget(shard, from));
         } else {
-            waiting |= !moveToBest(
+            boolean waits = !moveToBest(
                     rule,
                     shard,
                     from,
                     targets.stream()
                             .filter(to -> zoneCost(shard, from, to) == least)
                             .toList());
+            waiting |= waits;
+            draft.repairWaits |= waits && repairs && !shard.retires();
         }
+    }
+
+    /** Returns a sentence about the retired shards of some full nodes, or no words. */
+    private static String retiredOn(List<Host> full) {
+        List<Integer> ids = full.stream()
+                .filter(Host::isUsable)
+                .flatMap(host -> host.retired().stream())
+                .distinct()
+                .sorted()
+                .toList();
+        return ids.isEmpty()
+                ? ""
+                : "The cluster has yet to delete " + Places.retired(ids) + "; 'varve shards list' says why. ";
     }
 
     private String noTarget(Shard shard, @Nullable Host from) {
@@ -454,7 +475,10 @@ public final class Balancer {
                         : "the replica of shard " + shard.id() + " from '" + from.name + "'")
                 + ": "
                 + (reasons.isEmpty() ? "all nodes have one" : String.join(", ", reasons))
-                + ". Add a node, or choose one with 'varve shards move'.";
+                + ". "
+                + (shard.retires()
+                        ? "The shard is retired, so wait until it is deleted."
+                        : retiredOn(others(shard)) + "Add a node, or choose one with 'varve shards move'.");
     }
 
     /** Prefers a roomy disk, and then few replicas. Returns false if all targets are busy. */

@@ -27,6 +27,9 @@ final class Draft {
     /** The nodes that answer, and are not being drained. */
     final List<Host> usable;
 
+    /** True if the repair of a shard with keys waits for a busy node. No merge may then take its place. */
+    boolean repairWaits;
+
     private final Map<String, Host> byName = new HashMap<>();
     private final Map<Integer, Shard> byId = new HashMap<>();
     private final Map<Integer, List<Host>> voters = new HashMap<>();

@@ -109,12 +109,14 @@ final class Host {
         return held + 1 < capacity.splitLimit();
     }
 
-    /**
-     * Returns whether it can hold a merged shard beside the retired ones. A series of merges leaves half of the places
-     * that are meant for repairs.
-     */
+    /** Returns the ids of its shards that a merge has retired, or is about to. */
+    List<Integer> retired() {
+        return shards.stream().filter(Shard::retires).map(Shard::id).toList();
+    }
+
+    /** Returns whether it can hold a merged shard beside the retired ones. */
     boolean hasPlaceForMerge() {
-        return held < (leaving == 0 ? capacity.replicaLimit() : (capacity.splitLimit() + capacity.replicaLimit()) / 2);
+        return Places.allowMerge(held, leaving > 0, capacity.splitLimit(), capacity.replicaLimit());
     }
 
     /** Returns whether its disk can take the copy of a merge. */
@@ -142,6 +144,8 @@ final class Host {
             return "is being drained";
         } else if (held >= capacity.replicaLimit()) {
             return "has as many replicas as its memory allows";
+        } else if (shard.retires() && held >= capacity.splitLimit()) {
+            return "keeps its last places for shards with keys";
         }
         return staysBelow(FULL, shard.sizeBytes()) ? null : "would be over 80 % full";
     }

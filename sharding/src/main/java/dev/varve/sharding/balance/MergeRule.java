@@ -49,7 +49,10 @@ final class MergeRule {
                 one.ownBytes() == other.ownBytes() ? one.id() < other.id() : one.ownBytes() > other.ownBytes();
         Shard target = oneCopies ? one : other;
         Shard source = oneCopies ? other : one;
-        if (Stream.of(one, other).flatMap(shard -> draft.voters(shard).stream()).anyMatch(host -> host.merges)) {
+        if (draft.repairWaits
+                || Stream.of(one, other)
+                        .flatMap(shard -> draft.voters(shard).stream())
+                        .anyMatch(host -> host.merges)) {
             return;
         }
         for (Host host : draft.voters(target)) {

@@ -322,9 +322,17 @@ public final class Catalogue implements ShardPlaces {
         return running;
     }
 
-    /** Returns the running job that changes or creates a shard, or null. There is at most one. */
+    /** Returns the running job that changes or creates a shard, or null. Only a repair can run beside it. */
     public @Nullable Job jobOf(int shard) {
         return running.stream().filter(job -> job.concerns(shard)).findFirst().orElse(null);
+    }
+
+    /** Returns the running move or refill of a shard, or null. It may run beside an earlier split or merge. */
+    public @Nullable Job moveOf(int shard) {
+        return running.stream()
+                .filter(job -> job.child() == 0 && job.shard() == shard)
+                .findFirst()
+                .orElse(null);
     }
 
     public long nextJobNumber() {
@@ -351,7 +359,8 @@ public final class Catalogue implements ShardPlaces {
             row.voters.forEach(member -> nodes.add(MessageIds.node(member)));
         }
         Job job = jobOf(shard);
-        String target = job == null ? null : job.to();
+        Job move = job == null ? null : moveOf(shard);
+        String target = move == null ? null : move.to();
         if (target != null) {
             nodes.add(target);
         } else if (job != null && job.child() == shard && job.step() != Job.Step.TRIM) {

@@ -163,9 +163,12 @@ final class BalancerMemory {
                         .mapToLong(replica -> replica.report().sizeBytes())
                         .max()
                         .orElse(0);
-        Job job = catalogue.jobOf(id);
+        Job move = catalogue.moveOf(id);
+        // A damaged shard looks idle, so that the balancer repairs it beside its split or merge.
+        Job job = move != null || Repairs.goesFirst(row, catalogue, picture) ? move : catalogue.jobOf(id);
         boolean agrees = leader == null
-                || (!leader.report().joint() && JobSteps.listed(leader).equals(row));
+                || (!leader.report().joint()
+                        && Repairs.reported(leader, catalogue).equals(row));
         return new ClusterPicture.Shard(
                 id,
                 voters,

@@ -5,6 +5,7 @@ import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.balance.Balancer;
 import dev.varve.sharding.balance.ClusterPicture;
+import dev.varve.sharding.balance.Places;
 import dev.varve.sharding.balance.Plan;
 import dev.varve.sharding.balance.Rule;
 import dev.varve.sharding.balance.Trends;
@@ -19,6 +20,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import org.jspecify.annotations.Nullable;
@@ -64,6 +66,9 @@ final class BalancerRun {
         void write(List<Catalogue.Change> changes);
 
         CompletableFuture<byte[]> send(Order order);
+
+        /** Takes the retired shards that are {@linkplain Places#inTheWay in the way} now. */
+        void giveWay(Set<Integer> retired);
     }
 
     /** @param version that of the shard's descriptor at the start */
@@ -120,6 +125,7 @@ final class BalancerRun {
             boolean rootChanges = changesVote || host.members().admitsNode();
             ClusterPicture cluster =
                     memory.picture(catalogue, picture, root, rootChanges, host.members()::staysLearner);
+            jobs.giveWay(Places.inTheWay(cluster));
             plan(cluster, mayMerge ? watch.trends(cluster, catalogue, now) : Trends.BELOW_LEVEL, picture);
             planned = jobs.catalogue();
             dueNanos = now + interval(catalogue.balancing()).toNanos();

@@ -47,10 +47,10 @@ final class JobSteps {
         return switch (job.step()) {
             case FLUSH -> flush(job, picture);
             case WRITE -> write(job, picture);
-            case LINK -> link(job, picture);
+            case LINK -> link(job, catalogue, picture);
             case MEMBERS -> members(job, catalogue.replicas(), picture);
             case TRIM -> trim(job, picture);
-            case FETCH, SWAP -> move(job, picture, target);
+            case FETCH, SWAP -> move(job, catalogue, picture, target);
             case COPY -> throw new IllegalArgumentException("only a merge copies");
             case DONE, CANCELLED -> new Action.Wait("it has ended");
         };
@@ -79,12 +79,12 @@ final class JobSteps {
     }
 
     /** A child with a leader has committed an entry, so a majority has linked it. Only then may the parent trim. */
-    private static Action link(Job job, Picture picture) {
-        NodeReport.Replica parent = picture.leader(job.shard());
+    private static Action link(Job job, Catalogue catalogue, Picture picture) {
+        Catalogue.Listed parent = parentAfter(job, catalogue, picture);
         NodeReport.Replica child = picture.leader(job.child());
         if (child == null) {
             return leaderless(job.child());
-        } else if (parent == null || descriptor(parent).children().stream().noneMatch(c -> c.id() == job.child())) {
+        } else if (parent == null) {
             return leaderless(job.shard());
         }
         byte[] key = job.key();
@@ -92,8 +92,24 @@ final class JobSteps {
             return new Action.Write(listed(child), job.at(Step.MEMBERS));
         }
         return key != null && job.request() != 0 // A split by hand.
-                ? new Action.Write(listed(parent), listed(child), new Catalogue.Pinned(key, true), job.at(Step.TRIM))
-                : new Action.Write(listed(parent), listed(child), job.at(Step.TRIM));
+                ? new Action.Write(parent, listed(child), new Catalogue.Pinned(key, true), job.at(Step.TRIM))
+                : new Action.Write(parent, listed(child), job.at(Step.TRIM));
+    }
+
+    /** Returns the parent's row after a split, or null. It needs no leader, since only a listed child is repaired. */
+    private static Catalogue.@Nullable Listed parentAfter(Job split, Catalogue catalogue, Picture picture) {
+        NodeReport.Replica leader = picture.leader(split.shard());
+        if (leader != null) {
+            return LossCheck.hasChild(descriptor(leader), split.child()) ? listed(leader) : null;
+        }
+        Catalogue.Listed row = catalogue.listed(split.shard());
+        for (NodeReport.Replica replica : picture.replicas(split.shard())) {
+            Descriptor applied = replica.descriptor();
+            if (row != null && applied != null && LossCheck.hasChild(applied, split.child())) {
+                return new Catalogue.Listed(row.descriptor().newer(applied), row.voters(), row.epoch());
+            }
+        }
+        return null;
     }
 
     /** Keeps those replicas of the first shard that run: the leader, then voters, then learners. */
@@ -116,7 +132,7 @@ final class JobSteps {
         if (wanted.size() < replicas && isPatient && leader.epoch() == 0) { // No node links a recovered shard.
             return new Action.Wait("only " + wanted.size() + " of " + replicas + " nodes have linked shard " + shard);
         }
-        return setVoters(leader, wanted, picture, job.at(Step.TRIM));
+        return setVoters(leader, descriptor(leader), wanted, picture, job.at(Step.TRIM));
     }
 
     /** The partners of a merge keep their keys until they are deleted. */
@@ -138,11 +154,17 @@ final class JobSteps {
      * Goes by the voters of the leader, and not by the step: an order of an earlier leader of the root may have changed
      * them. A move ends, also by its cancellation, only when the leader has confirmed its voters.
      */
-    private static Action move(Job job, Picture picture, Target target) {
+    private static Action move(Job job, Catalogue catalogue, Picture picture, Target target) {
         NodeReport.Replica leader = picture.leader(job.shard());
-        if (leader == null) {
+        Catalogue.Listed row = catalogue.listed(job.shard());
+        if (row == null) {
+            return new Action.Write(job.cancelled(picture.nowMicros(), "the shard is gone"));
+        } else if (leader == null) {
             return leaderless(job.shard());
+        } else if (Repairs.mustWait(job.shard(), catalogue)) {
+            return new Action.Wait("the earlier job of shard " + job.shard() + " is being cancelled");
         }
+        Descriptor listed = row.descriptor(); // Beside a split or merge, the leader's may be older or newer.
         String to = job.to();
         List<String> voters = leader.voters();
         List<String> wanted = new ArrayList<>(voters);
@@ -151,7 +173,7 @@ final class JobSteps {
             NodeReport.Replica replica = picture.replica(to, job.shard());
             String failure = failure(job, to, replica, picture, target);
             if (failure != null) {
-                return setVoters(leader, voters, picture, job.cancelled(picture.nowMicros(), failure));
+                return setVoters(leader, listed, voters, picture, job.cancelled(picture.nowMicros(), failure));
             } else if (!picture.answers(to)) {
                 return new Action.Wait("node '" + to + "' does not answer");
             } else if (replica == null || !replica.runs()) {
@@ -166,10 +188,10 @@ final class JobSteps {
                 && wanted.size() < voters.size()
                 && (job.isCancelling() || !picture.mostRun(job.shard(), wanted))) {
             String why = job.isCancelling() ? job.note() : "too few of the other replicas run";
-            return setVoters(leader, voters, picture, job.cancelled(picture.nowMicros(), why));
+            return setVoters(leader, listed, voters, picture, job.cancelled(picture.nowMicros(), why));
         }
         return job.step() == Step.SWAP
-                ? setVoters(leader, wanted.stream().sorted().toList(), picture, job.done(picture.nowMicros()))
+                ? setVoters(leader, listed, wanted.stream().sorted().toList(), picture, job.done(picture.nowMicros()))
                 : new Action.Write(job.at(Step.SWAP));
     }
 
@@ -200,14 +222,15 @@ final class JobSteps {
 
     // ---- Both ----
 
-    private static Action setVoters(NodeReport.Replica leader, List<String> wanted, Picture picture, Job after) {
+    private static Action setVoters(
+            NodeReport.Replica leader, Descriptor listed, List<String> wanted, Picture picture, Job after) {
         int shard = leader.report().shard();
         if (!wanted.equals(leader.voters()) && !picture.mostRun(shard, wanted)) {
             return new Action.Wait("too few of the future replicas of shard " + shard + " run");
         }
         return new Action.Send(
                 new Order.SetVoters(leader.node(), shard, leader.voters(), wanted),
-                new Action.Write(new Catalogue.Listed(descriptor(leader), wanted, leader.epoch()), after));
+                new Action.Write(new Catalogue.Listed(listed, wanted, leader.epoch()), after));
     }
 
     static Catalogue.Listed listed(NodeReport.Replica leader) {

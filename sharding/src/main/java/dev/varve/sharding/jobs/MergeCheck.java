@@ -9,6 +9,7 @@ import dev.varve.commands.shards.Merge;
 import dev.varve.commands.shards.MergePlan;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.sharding.balance.ClusterPicture;
+import dev.varve.sharding.balance.Places;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.storage.StoreException.Kind;
@@ -137,13 +138,20 @@ final class MergeCheck {
     /** The merged shard is one more replica until the retired ones are deleted. */
     private void checkNode(String node, int target, long copiedBytes) {
         NodeReport report = check.report(node);
-        String remedy = "Move shard " + target + " to other nodes with 'varve shards move', or add a node";
+        FullNode full = new FullNode(node, catalogue, picture);
+        String remedy = full.canMove(target)
+                ? "Move shard " + target + " to other nodes with 'varve shards move', or add a node"
+                : "Add a node";
         int replicas = catalogue.replicasOn(node);
-        if (replicas >= report.replicaLimit()) {
+        if (!Places.allowMerge(
+                replicas, !full.retired().isEmpty() || merges(node), report.splitLimit(), report.replicaLimit())) {
             throw refusal(
                     Kind.BLOCKED,
-                    "node '" + node + "' has " + replicas + " replicas, and takes at most " + report.replicaLimit(),
-                    remedy + (catalogue.retired().isEmpty() ? "" : ", or wait until the retired shards are deleted"));
+                    "node '" + node + "' has " + replicas + " replicas, and "
+                            + (replicas < report.replicaLimit()
+                                    ? "keeps its other places for repairs"
+                                    : "takes at most " + report.replicaLimit()),
+                    full.remedy(remedy + (merges(node) ? ", or wait for the merge that runs there" : "")));
         }
         check.requireRoom(node, report, copiedBytes, remedy);
         NodeReport.Machine machine = report.machine();
@@ -151,7 +159,15 @@ final class MergeCheck {
         boolean isSmall =
                 machine.diskBytes() == 0 || copiedBytes <= machine.diskBytes() / ClusterPicture.SMALL_COPY_PARTS;
         if (!isSmall && usedBytes + copiedBytes > FULL * machine.diskBytes()) {
-            throw refusal(Kind.DISK_FULL, "the copy would fill the disk of node '" + node + "' beyond 80 %", remedy);
+            throw refusal(
+                    Kind.DISK_FULL,
+                    "the copy would fill the disk of node '" + node + "' beyond 80 %",
+                    full.remedy(remedy));
         }
+    }
+
+    private boolean merges(String node) {
+        return catalogue.runningJobs().stream()
+                .anyMatch(job -> job.kind() == Job.Kind.MERGE && job.nodes().contains(node));
     }
 }

@@ -203,6 +203,10 @@ public final class RecoveryCheck {
         if (changed != null) {
             changes.add(changed);
         }
+        Job repair = Repairs.isReshaped(wanted.id(), catalogue) ? catalogue.moveOf(wanted.id()) : null;
+        if (repair != null) {
+            changes.add(repair.cancelled(picture.nowMicros(), "the shard was recovered"));
+        }
         changes.add(listed);
         return changes;
     }

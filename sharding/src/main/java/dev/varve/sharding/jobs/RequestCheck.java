@@ -196,13 +196,21 @@ public final class RequestCheck {
             String node = MessageIds.node(member);
             NodeReport report = report(node);
             int replicas = catalogue.replicasOn(node);
+            FullNode full = new FullNode(node, catalogue, picture);
+            boolean canMove = full.canMoveAny();
             if (replicas >= report.splitLimit()) {
                 throw refusal(
                         Kind.BLOCKED,
                         "node '" + node + "' has " + replicas + " replicas, and splits stop at " + report.splitLimit(),
-                        "Move replicas to other nodes with 'varve shards move', or give the node more --memory");
+                        full.remedy("Merge small shards with 'varve shards merge', "
+                                + (canMove ? "move replicas to other nodes with 'varve shards move'" : "add a node")
+                                + ", or give the node more --memory"));
             }
-            requireRoom(node, report, neededBytes, "Free some space there, or move a replica to another node");
+            requireRoom(
+                    node,
+                    report,
+                    neededBytes,
+                    "Free some space there, or " + (canMove ? "move a replica to another node" : "add a node"));
             NodeReport.Replica replica = report.replicas().get(shard);
             String trouble = replica == null ? "" : replica.report().trouble();
             if (replica == null
@@ -224,7 +232,7 @@ public final class RequestCheck {
     private List<Catalogue.Change> move(int id, @Nullable String from, @Nullable String to) {
         Catalogue.Listed shard = listed(id);
         String source = Picture.memberOn(from, shard.voters());
-        Job running = catalogue.jobOf(id);
+        Job running = catalogue.moveOf(id);
         if (running != null && source == null && from != null && from.equals(running.to())) {
             throw refusal(
                     Kind.BLOCKED,
@@ -239,8 +247,14 @@ public final class RequestCheck {
                 && running.step() == Job.Step.FETCH
                 && Objects.equals(from, running.to())) { // Otherwise a node with a full disk could never be left.
             changes.add(running.cancelled(picture.nowMicros(), "the replica leaves node '" + from + "'"));
-        } else {
+        } else if (running != null) {
+            throw busy(running);
+        } else if (!Repairs.goesFirst(shard, catalogue, picture)) {
             requireNoJob(id);
+        }
+        Job earlier = catalogue.jobOf(id);
+        if (earlier != null && earlier.isUnwritten() && !earlier.isCancelling()) {
+            changes.add(cancel(earlier, "shard " + id + " lacks a replica, and is repaired first"));
         }
         NodeReport.Replica leader = agreeingLeader(shard);
         if (to != null) {
@@ -279,7 +293,10 @@ public final class RequestCheck {
                     "job " + number + done + ", and cannot be cancelled",
                     "'varve shards list' shows what it waits for");
         }
-        String why = "an operator asked for that";
+        return cancel(job, "an operator asked for that");
+    }
+
+    private Job cancel(Job job, String why) {
         return job.isPlanned() && job.kind() != Job.Kind.MERGE
                 ? job.cancelled(picture.nowMicros(), why)
                 : job.cancelling(why);
@@ -320,7 +337,7 @@ public final class RequestCheck {
             throw refusal(
                     Kind.BLOCKED,
                     "node '" + to + "' has " + replicas + " replicas, and takes at most " + report.replicaLimit(),
-                    "Choose another node, or give this one more --memory");
+                    new FullNode(to, catalogue, picture).remedy("Choose another node, or give this one more --memory"));
         } else if (report.replicas().containsKey(shard)) { // The order to delete it must not meet a member.
             throw later("node '" + to + "' has not deleted its old replica of shard " + shard + " yet"
                     + " (it waits for the ranges that it streams)");
@@ -355,7 +372,7 @@ public final class RequestCheck {
                             node,
                             Math.max(0, room) >> 20,
                             (neededBytes >> 20) + 1),
-                    remedy);
+                    new FullNode(node, catalogue, picture).remedy(remedy));
         }
     }
 
@@ -444,11 +461,15 @@ public final class RequestCheck {
     void requireNoJob(int shard) {
         Job job = catalogue.jobOf(shard);
         if (job != null) {
-            throw refusal(
-                    Kind.BLOCKED,
-                    "a shard has one job at a time, and job " + job.number() + " runs: " + job.describe(),
-                    "Wait for its end; 'varve shards list' shows its progress");
+            throw busy(job);
         }
+    }
+
+    private static StoreException busy(Job job) {
+        return refusal(
+                Kind.BLOCKED,
+                "a shard has one job at a time, and job " + job.number() + " runs: " + job.describe(),
+                "Wait for its end; 'varve shards list' shows its progress");
     }
 
     private NodeReport.Replica leader(int shard) {
@@ -463,7 +484,7 @@ public final class RequestCheck {
 
     NodeReport.Replica agreeingLeader(Catalogue.Listed shard) {
         NodeReport.Replica leader = leader(shard.id());
-        if (!JobSteps.listed(leader).equals(shard)) {
+        if (!Repairs.reported(leader, catalogue).equals(shard)) {
             throw later("the catalogue does not agree with the leader of shard " + shard.id() + " yet");
         }
         return leader;

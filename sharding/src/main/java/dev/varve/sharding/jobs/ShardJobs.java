@@ -95,6 +95,7 @@ final class ShardJobs {
 
     // The following fields belong to the thread.
     private final Map<Integer, Work> work = new HashMap<>();
+    private final Map<Integer, Work> repairs = new HashMap<>(); // Beside splits and merges.
     private final Retirements retirements = new Retirements();
     private long lookedNanos;
     private long term;
@@ -107,6 +108,8 @@ final class ShardJobs {
         private final int shard;
         private final @Nullable Job job;
         private final GrowingPause attempts;
+        private final WritePatience patience = new WritePatience();
+        private final Catalogue.@Nullable Listed row;
         private @Nullable Sent sent;
 
         /** The orders of the last attempt, without their contents. Other ones need no pause. */
@@ -126,6 +129,7 @@ final class ShardJobs {
         Work(int shard, @Nullable Job job, @Nullable Work last) {
             this.shard = shard;
             this.job = job;
+            this.row = keeper.catalogue().listed(shard);
             boolean polls = job != null && job.kind() == Job.Kind.MERGE && job.isUnwritten();
             this.attempts = new GrowingPause(ticker, RETRY_NANOS_MIN, polls ? POLL_NANOS_MAX : RETRY_NANOS_MAX);
             Job before = last == null ? null : last.job;
@@ -136,7 +140,10 @@ final class ShardJobs {
 
         /** What follows an earlier order of a merge would overwrite the wish to cancel it. */
         boolean isFor(@Nullable Job now) {
-            if (job == null || now == null) {
+            if ((job == null || job.child() == 0)
+                    && !Objects.equals(row, keeper.catalogue().listed(shard))) {
+                return false; // What follows the last order would bring the former row back.
+            } else if (job == null || now == null) {
                 return job == null && now == null;
             }
             return now.number() == job.number()
@@ -296,6 +303,7 @@ final class ShardJobs {
         if (leading != term) {
             term = leading;
             work.clear();
+            repairs.clear();
             waits.clear();
             balancer = term == 0 ? null : new BalancerRun(host, ticker, new ForBalancer());
         }
@@ -321,7 +329,12 @@ final class ShardJobs {
             look(() -> picture);
             continueRecoveries(picture);
             balance(picture, !changing.isEmpty());
-            keeper.catalogue().runningJobs().forEach(job -> advance(job.shard(), picture));
+            for (Job job : keeper.catalogue().runningJobs()) {
+                if (job.child() != 0 || !Repairs.isReshaped(job.shard(), keeper.catalogue())) {
+                    advance(job.shard(), picture);
+                }
+            }
+            repairBesideJobs(picture);
             keepUp(picture);
         }
     }
@@ -367,6 +380,14 @@ final class ShardJobs {
             CompletableFuture<byte[]> answer = ShardJobs.this.send(order);
             var _ = answer.whenComplete((_, _) -> thread.wake());
             return answer;
+        }
+
+        @Override
+        public void giveWay(Set<Integer> retired) {
+            List<Catalogue.Change> cancellations = retirements.giveWay(retired, keeper.catalogue());
+            if (!cancellations.isEmpty()) {
+                write(cancellations);
+            }
         }
     }
 
@@ -477,24 +498,51 @@ final class ShardJobs {
     private void advance(int shard, Picture picture) {
         Catalogue catalogue = keeper.catalogue();
         Job job = catalogue.jobOf(shard);
-        Work last = work.get(shard);
         Work ofPartner = job == null || job.partner() == 0 ? null : work.get(job.partner());
-        if ((last != null && last.isUnderWay()) || (ofPartner != null && ofPartner.isUnderWay())) {
+        boolean followsRepair = !Repairs.isReshaped(shard, catalogue) || Repairs.mustWait(shard, catalogue);
+        if (isUnderWay(work.get(shard)) || isUnderWay(ofPartner) || (followsRepair && isUnderWay(repairs.get(shard)))) {
             return;
         } else if (job != null && ofPartner != null) { // What was to follow its last order is out of date.
             work.remove(job.partner());
         }
+        act(work, shard, job, picture);
+    }
+
+    /** Advances the move or the upkeep of each shard of a split or merge. */
+    private void repairBesideJobs(Picture picture) {
+        repairs.values().removeIf(last -> !last.isUnderWay() && !Repairs.isReshaped(last.shard, keeper.catalogue()));
+        for (int shard : keeper.catalogue().shards()) {
+            Work before = work.get(shard);
+            boolean followsUpkeep = before != null && before.job == null && before.isUnderWay();
+            if (Repairs.isReshaped(shard, keeper.catalogue()) && !followsUpkeep && !isUnderWay(repairs.get(shard))) {
+                act(repairs, shard, keeper.catalogue().moveOf(shard), picture);
+            }
+        }
+    }
+
+    private static boolean isUnderWay(@Nullable Work work) {
+        return work != null && work.isUnderWay();
+    }
+
+    /** Does the next action of a job, or else of the upkeep. The last one has ended. */
+    private void act(Map<Integer, Work> states, int shard, @Nullable Job job, Picture picture) {
+        Catalogue catalogue = keeper.catalogue();
+        Work last = states.get(shard);
         Work now = last != null && last.isFor(job) ? last : new Work(shard, job, last);
-        work.put(shard, now);
+        states.put(shard, now);
+        if (picture.leader(shard) == null) {
+            now.patience.reset();
+        }
         Sent sent = now.sent;
         if (sent != null) {
             now.sent = null;
-            perform(now, Coverage.guard(sent.next.join(), catalogue, picture));
+            Action next = now.patience.after(job, sent.next.join(), ticker.nanos());
+            perform(now, Coverage.guard(next, catalogue, picture));
             return;
         }
         Action action = job == null ? upkeep(shard, catalogue, picture) : next(job, now, picture);
         if (action == null) {
-            work.remove(shard);
+            states.remove(shard);
         } else if (orders(action).isEmpty() || isDue(now, orders(action))) {
             perform(now, Coverage.guard(action, catalogue, picture));
         }
@@ -532,7 +580,9 @@ final class ShardJobs {
         }
         Action action = Upkeep.next(shard, catalogue, picture);
         Catalogue.Listed row = catalogue.listed(shard);
-        return action == null && row != null && row.isRetired() ? retirements.next(row, catalogue, picture) : action;
+        return action == null && row != null && row.isRetired() && catalogue.jobOf(shard) == null
+                ? retirements.next(row, catalogue, picture)
+                : action;
     }
 
     private Action next(Job job, Work work, Picture picture) {

@@ -9,7 +9,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides what a shard without a job needs, as a pure function of the catalogue and the reports. It corrects the
+ * Decides what a shard without a move needs, as a pure function of the catalogue and the reports. It corrects the
  * catalogue, refills missing replicas, and deletes those that have left their group.
  */
 final class Upkeep {
@@ -22,12 +22,12 @@ final class Upkeep {
     /** Returns null if there is nothing to do. */
     static @Nullable Action next(int shard, Catalogue catalogue, Picture picture) {
         NodeReport.Replica leader = picture.leader(shard);
-        if (leader == null || leader.report().joint() || catalogue.jobOf(shard) != null) {
+        if (leader == null || leader.report().joint() || isOccupied(shard, catalogue)) {
             return null;
         }
         List<String> voters = leader.voters();
         Order confirmation = new Order.SetVoters(leader.node(), shard, voters, voters);
-        Catalogue.Listed reported = JobSteps.listed(leader);
+        Catalogue.Listed reported = Repairs.reported(leader, catalogue);
         Catalogue.Listed row = catalogue.listed(shard);
         if (row != null && row.descriptor().version() > reported.descriptor().version()) {
             return null; // The report is older than the last split.
@@ -40,14 +40,36 @@ final class Upkeep {
                 .toList();
         for (String voter : voters) {
             String node = MessageIds.node(voter);
-            if (isMissing(voter, reported.descriptor(), catalogue, picture) && refills(node, catalogue) < REFILLS_MAX) {
+            if (isMissing(voter, reported.descriptor(), catalogue, picture)
+                    && refills(node, catalogue, picture) < REFILLS_MAX
+                    && !(reported.isRetired() && lacksShardWithKeys(node, catalogue, picture))) {
                 return new Action.Write(refill(shard, voter, catalogue, picture));
             }
         }
-        return deletes.isEmpty()
+        Job job = catalogue.jobOf(shard);
+        boolean mayLinkChild = job != null && job.step() == Job.Step.LINK;
+        return deletes.isEmpty() || mayLinkChild
                 ? null
                 : new Action.Send(
                         confirmation, new Action.Send(deletes, new Action.Wait("its old replicas are deleted"), false));
+    }
+
+    private static boolean isOccupied(int shard, Catalogue catalogue) {
+        return Repairs.isReshaped(shard, catalogue)
+                ? catalogue.listed(shard) == null
+                        || catalogue.moveOf(shard) != null
+                        || Repairs.mustWait(shard, catalogue)
+                : catalogue.jobOf(shard) != null;
+    }
+
+    /** Returns whether a node has yet to refill a shard that goes before the retired ones. */
+    private static boolean lacksShardWithKeys(String node, Catalogue catalogue, Picture picture) {
+        return catalogue.listed().stream().anyMatch(row -> {
+            String voter = Picture.memberOn(node, row.voters());
+            return voter != null
+                    && picture.leader(row.id()) != null
+                    && isMissing(voter, row.descriptor(), catalogue, picture);
+        });
     }
 
     static boolean isMissing(String voter, Descriptor shard, Catalogue catalogue, Picture picture) {
@@ -86,9 +108,11 @@ final class Upkeep {
                 : parent.halted() || known.children().stream().noneMatch(each -> each.id() == child);
     }
 
-    private static long refills(String node, Catalogue catalogue) {
+    /** A refill without a leader fetches nothing, and must not hold up other shards. */
+    private static long refills(String node, Catalogue catalogue, Picture picture) {
         return catalogue.runningJobs().stream()
                 .filter(job -> job.kind() == Job.Kind.REFILL && node.equals(job.to()))
+                .filter(job -> picture.leader(job.shard()) != null)
                 .count();
     }
 

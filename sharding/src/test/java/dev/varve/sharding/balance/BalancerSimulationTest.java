@@ -108,6 +108,47 @@ class BalancerSimulationTest {
         assertThat(cluster.stepCounts).containsOnlyKeys(Rule.LEADERS).containsEntry(Rule.LEADERS, 2);
     }
 
+    @Test
+    void aLostNodeIsReplacedAlthoughRetiredShardsFillTheOthers() {
+        for (int lost = 0; lost < 4; lost++) {
+            ModelCluster cluster = fourNodesAfterTwoMerges();
+            Node node = List.copyOf(cluster.nodes.values()).get(lost);
+            cluster.measure();
+            cluster.nodes.values().forEach(each -> each.replicaLimit = each.held);
+            node.silentSince = cluster.now;
+            settle(cluster);
+            new Limits(cluster).checkStable();
+            assertThat(cluster.shards).hasSize(6).allMatch(shard -> shard.running() == 3);
+        }
+    }
+
+    @Test
+    void aRepairNamesTheRetiredShardsThatABackupKeeps() {
+        ModelCluster cluster = fourNodesAfterTwoMerges();
+        cluster.shards.forEach(shard -> shard.backedUp = shard.isRetired());
+        cluster.node("n3").silentSince = cluster.now;
+        settle(cluster);
+        assertThat(cluster.plan.obstacles())
+                .anyMatch(obstacle -> obstacle.text().contains("has yet to delete the retired shards"));
+        assertThat(cluster.shards).filteredOn(Shard::isRetired).hasSize(4).allMatch(shard -> shard.running() == 2);
+    }
+
+    /** Each node had as many replicas as splits allow. */
+    private static ModelCluster fourNodesAfterTwoMerges() {
+        ModelCluster cluster = new ModelCluster(3);
+        for (int i = 0; i < 4; i++) {
+            cluster.addNode("", 1024 * GIB).replicaLimit = 8;
+        }
+        for (int i = 0; i < 8; i++) {
+            List<Node> voters = new ArrayList<>(cluster.nodes.values());
+            voters.remove(i / 2);
+            cluster.addShard(voters, false, 0, GIB);
+        }
+        cluster.merge(cluster.shard(1), cluster.shard(2));
+        cluster.merge(cluster.shard(3), cluster.shard(4));
+        return cluster;
+    }
+
     private static ModelCluster oneShard(Pattern pattern, double rate) {
         ModelCluster cluster = new ModelCluster(3);
         List<Node> nodes = List.of("a", "b", "c").stream()
@@ -185,7 +226,8 @@ class BalancerSimulationTest {
 
     private static void disturb(ModelCluster cluster, RandomGenerator random) {
         Node node = List.copyOf(cluster.nodes.values()).get(random.nextInt(cluster.nodes.size()));
-        switch (random.nextInt(6)) {
+        switch (random.nextInt(7)) {
+            case 6 -> cluster.shards.forEach(shard -> shard.backedUp = shard.isRetired() && random.nextBoolean());
             case 5 -> cluster.shards.forEach(shard -> shard.rate *= random.nextInt(3));
             case 0, 1 -> node.silentSince = node.answers() ? cluster.now : -1;
             case 2 -> node.draining = !node.draining;

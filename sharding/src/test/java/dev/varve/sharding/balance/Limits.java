@@ -19,10 +19,12 @@ final class Limits {
 
     private final ModelCluster cluster;
     private final long splitBytes;
+    private final int lastId;
     private final Set<Integer> groups = new HashSet<>();
 
     Limits(ModelCluster cluster) {
         this.cluster = cluster;
+        this.lastId = cluster.shards.isEmpty() ? 0 : cluster.shards.getLast().id;
         this.splitBytes = cluster.nodes.values().stream()
                 .filter(Node::isUsable)
                 .mapToLong(node -> node.diskBytes / 8)
@@ -93,6 +95,50 @@ final class Limits {
         }
     }
 
+    /** Checks a plan whose steps have begun. */
+    void checkOrder() {
+        for (Plan.Step step : cluster.plan.steps()) {
+            if (step instanceof Plan.Merge
+                    || (step instanceof Plan.Move && cluster.shard(step).isRetired())) {
+                require(
+                        cluster.shards.stream().noneMatch(this::awaitsRepair),
+                        "shards with keys are repaired first",
+                        step);
+            }
+        }
+    }
+
+    private boolean awaitsRepair(Shard shard) {
+        return isDamaged(shard)
+                && shard.copy == null
+                && !shard.merges()
+                && !groups.contains(shard.id)
+                && shard.id <= lastId
+                && cluster.nodes.values().stream().anyMatch(to -> mayTake(to, shard, null, 0.8));
+    }
+
+    /** Returns whether a shard with keys is due for a new replica. */
+    private boolean isDamaged(Shard shard) {
+        return !shard.isRetired()
+                && shard.leader != null
+                && shard.running() < cluster.replicas
+                && (shard.voters.size() < cluster.replicas
+                        || shard.voters.stream()
+                                .anyMatch(node ->
+                                        (node.isLost() && !hasTooManySilent()) || (node.draining && !node.answers())));
+    }
+
+    private List<Shard> retiredOn(Node node) {
+        return cluster.shards.stream()
+                .filter(shard -> shard.isRetired() && shard.voters.contains(node))
+                .toList();
+    }
+
+    /** Growth may wait for a retired shard without an obstacle. The list of shards says why that one stays. */
+    private boolean awaitsDeletion(Shard shard) {
+        return shard.voters.stream().anyMatch(node -> !retiredOn(node).isEmpty());
+    }
+
     private void check(Plan.Merge merge, Shard target, Shard source) {
         require(cluster.mayMerge && groups.add(source.id) && source.copy == null, "the source is idle", merge);
         require(
@@ -101,6 +147,12 @@ final class Limits {
                 merge);
         require(target.bytes() >= source.bytes(), "the larger shard copies", merge);
         require(target.voters.stream().allMatch(node -> node.held < node.replicaLimit), "it has a place", merge);
+        require(
+                target.voters.stream()
+                        .allMatch(node -> node.held <= node.splitLimit()
+                                || retiredOn(node).isEmpty()),
+                "merges borrow one place for repairs at a time",
+                merge);
         for (Shard other : cluster.shards) {
             require(
                     !other.merges()
@@ -189,21 +241,35 @@ final class Limits {
     /** Checks a cluster that has had no step for the time of a rest. What is still wrong must be beyond help. */
     void checkStable() {
         for (Shard shard : cluster.shards) {
+            if (shard.isRetired()) {
+                continue;
+            }
+            for (Node to : cluster.nodes.values()) {
+                require(
+                        !isDamaged(shard)
+                                || !to.isUsable()
+                                || shard.voters.contains(to)
+                                || retiredOn(to).stream().noneMatch(Shard::mayBeDeleted),
+                        "retired shards give way to a repair",
+                        shard);
+            }
             List<Node> voters = shard.voters;
             boolean isWhole = shard.running() == voters.size();
             require(voters.size() <= cluster.replicas || !isWhole, "no replica is surplus", shard);
             if (voters.size() < cluster.replicas && shard.leader != null) {
                 requireNoMove(Rule.COUNT, shard, null);
             }
-            if (shard.bytes() > splitBytes && isWhole) {
+            if (shard.bytes() > splitBytes && isWhole && !awaitsDeletion(shard)) {
                 requireObstacle(Rule.SIZE, shard);
             }
-            if (isHot(shard, -TOTAL_ROUNDING) && isWhole) {
+            if (isHot(shard, -TOTAL_ROUNDING) && isWhole && !awaitsDeletion(shard)) {
                 requireObstacle(Rule.LOAD, shard);
             }
             Shard next = shard.next;
             if (cluster.mayMerge
                     && next != null
+                    && !awaitsDeletion(shard)
+                    && !awaitsDeletion(next)
                     && isSmallAndIdle(shard, next, -ROUNDING)
                     && voters.stream().allMatch(Node::isUsable)
                     && next.voters.stream().allMatch(Node::isUsable)) {
@@ -242,7 +308,9 @@ final class Limits {
                     "the zones differ, for " + to,
                     shard);
             require(
-                    from.held < to.held + 2 || to.held + 1 >= to.splitLimit() || !mayTake(to, shard, from, 0.6),
+                    replicas(from) < replicas(to) + 2
+                            || to.held + 1 >= to.splitLimit()
+                            || !mayTake(to, shard, from, 0.6),
                     "the replicas are spread, for " + to,
                     shard);
             require(
@@ -287,7 +355,7 @@ final class Limits {
     private boolean mayTake(Node to, Shard shard, @Nullable Node from, double fullnessMax) {
         return to.isUsable()
                 && !shard.voters.contains(to)
-                && to.held < to.replicaLimit
+                && to.held < (shard.isRetired() ? to.splitLimit() : to.replicaLimit)
                 && to.fullness(shard.bytes()) <= fullnessMax
                 && (from == null || !from.answers() || pairs(changed(shard.voters, from, to)) <= pairs(shard.voters));
     }

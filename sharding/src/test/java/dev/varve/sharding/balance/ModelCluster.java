@@ -150,6 +150,15 @@ final class ModelCluster {
         /** The bytes that it keeps once it is retired; negative before. */
         long retiredBytes = -1;
 
+        /** The shards that have its keys, once it is retired. */
+        final Set<Shard> heirs = new HashSet<>();
+
+        /** True if it is retired, and a backup keeps it for ever. */
+        boolean backedUp;
+
+        /** True if it was seen retired on a node beyond the limit for splits. */
+        boolean crowds;
+
         /** The end of its last merge. */
         long mergedAt = -1;
 
@@ -173,6 +182,10 @@ final class ModelCluster {
 
         boolean isRetired() {
             return retiredBytes >= 0;
+        }
+
+        boolean mayBeDeleted() {
+            return isRetired() && !backedUp && leader != null && heirs.stream().allMatch(heir -> heir.leader != null);
         }
 
         boolean merges() {
@@ -236,7 +249,8 @@ final class ModelCluster {
     }
 
     boolean isCopying() {
-        return shards.stream().anyMatch(shard -> shard.copy != null || shard.isRetired());
+        return shards.stream()
+                .anyMatch(shard -> shard.copy != null || (shard.isRetired() && now <= shard.mergedAt + REST));
     }
 
     /** Returns the time at which the next plan may differ, but no later than a limit. */
@@ -254,7 +268,6 @@ final class ModelCluster {
 
     /** Ends the moves that are due, makes a plan, and begins its steps. A root without a leader makes none. */
     void step() {
-        shards.removeIf(shard -> shard.isRetired() && shard.copy == null && now >= shard.mergedAt + REST);
         shards.forEach(this::update);
         measure();
         List<Node> running = voters().stream().filter(Node::answers).toList();
@@ -265,6 +278,7 @@ final class ModelCluster {
             rootLeader = running.getFirst().name;
             observer = new Observer(Observer.BUSY_RATE);
         }
+        deleteRetired();
         ClusterPicture picture = picture();
         trends = mayMerge ? observe(picture) : Trends.BELOW_LEVEL;
         plan = Balancer.plan(picture, trends);
@@ -275,6 +289,29 @@ final class ModelCluster {
             stepCounts.merge(step.rule(), 1, Integer::sum);
             measure();
         }
+        limits.checkOrder();
+    }
+
+    /** Follows the rules of the jobs for retired shards. */
+    private void deleteRetired() {
+        List<Shard> retired = shards.stream()
+                .filter(shard -> shard.isRetired() && !shard.merges())
+                .toList();
+        Set<Integer> inTheWay = retired.isEmpty() ? Set.of() : Places.inTheWay(picture());
+        for (Shard shard : retired) {
+            boolean givesWay = inTheWay.contains(shard.id);
+            shard.crowds |= shard.voters.stream().anyMatch(node -> node.answers() && node.held > node.splitLimit());
+            if (givesWay && shard.leader != null) {
+                shard.copy = null;
+            }
+            if (shard.copy == null
+                    && shard.mayBeDeleted()
+                    && now >= shard.mergedAt + (givesWay || shard.crowds ? Places.SHORT_REST.toSeconds() : REST)
+                    && (givesWay || shard.heirs.stream().allMatch(heir -> heir.running() >= replicas))) {
+                shards.remove(shard);
+            }
+        }
+        measure();
     }
 
     /** All clients use one node. */
@@ -460,6 +497,7 @@ final class ModelCluster {
         double key =
                 parent.ascends ? Math.min(parent.high, ascendedBytes) - childBytes : parent.high - childBytes / density;
         Shard child = addShard(parent.voters, parent.ascends, key, parent.high);
+        shards.stream().filter(old -> old.heirs.contains(parent)).forEach(old -> old.heirs.add(child));
         child.leader = parent.leader;
         child.next = parent.next;
         child.pinned = parent.pinned;
@@ -476,7 +514,7 @@ final class ModelCluster {
     }
 
     /** The merged shard takes over the files of the target. */
-    private void merge(Shard target, Shard source) {
+    void merge(Shard target, Shard source) {
         Shard lower = source.equals(target.next) ? target : source;
         Shard upper = source.equals(target.next) ? source : target;
         Shard merged = addShard(
@@ -493,6 +531,11 @@ final class ModelCluster {
         source.retiredBytes = source.bytes();
         target.retiredBytes = 0;
         for (Shard retired : List.of(target, source)) {
+            for (Shard old : shards) {
+                if (old.heirs.remove(retired) || old.equals(retired)) {
+                    old.heirs.add(merged);
+                }
+            }
             retired.next = null;
             retired.rate = 0;
             retired.mergedAt = merged.mergedAt;

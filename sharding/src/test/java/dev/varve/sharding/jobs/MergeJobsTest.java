@@ -20,6 +20,7 @@ import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserChange;
 import dev.varve.commands.users.UserOutcome;
 import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
@@ -39,6 +40,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Merges on clusters in this process, while a client writes. */
 @Tag("proof")
@@ -297,6 +300,65 @@ class MergeJobsTest {
         verifyAfterDeletion();
         assertThat(cluster.node(sleeper).shards().reports()).isEmpty();
         cluster.until("the node is ready", () -> cluster.node(sleeper).unready() == null);
+    }
+
+    private void place(int shard, List<String> nodes) {
+        for (String to : nodes) {
+            cluster.verify();
+            List<String> present = cluster.catalogue().nodes(shard);
+            if (!present.contains(to)) {
+                String from = present.stream()
+                        .filter(node -> !nodes.contains(node))
+                        .findFirst()
+                        .orElseThrow();
+                cluster.run("a", admin -> admin.move(shard, from, to, SYSTEM, soon()));
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void theSourceIsRepairedWhileTheTargetHasNoMajority(boolean hasDecided) throws IOException {
+        cluster = new SimulatedCluster(5).begin();
+        cluster.putEverywhere("first");
+        cluster.enable();
+        split("x");
+        place(1, List.of("c", "d", "e"));
+        place(2, List.of("a", "b", "d"));
+        cluster.verify();
+        cluster.until("shard 1 is known to be larger", () -> {
+            List<ShardList.Shard> shards = cluster.admin("a").list().join().shards();
+            return shards.getLast().dataBytes() >= 0
+                    && shards.getFirst().dataBytes() > shards.getLast().dataBytes();
+        });
+        List<String> lost = List.of("d", "e");
+        cluster.beforeCall = (_, _) -> {
+            for (String node : cluster.names) {
+                ShardReplica replica = cluster.node(node).shards().replica(hasDecided ? 1 : 2);
+                if (replica != null
+                        && (hasDecided
+                                ? replica.shardView().descriptor().isRetired()
+                                : replica.shardView().prepared().frozen() != null)) {
+                    lost.forEach(cluster::cutPower);
+                }
+            }
+        };
+        Job merge = merge("a", "z");
+        cluster.until("the power is cut", () -> cluster.withoutPower().equals(lost));
+        cluster.beforeCall = (_, _) -> {};
+        var _ = cluster.restorePower(random);
+
+        cluster.run("a", admin -> admin.move(2, "d", "c", SYSTEM, soon()));
+        assertThat(cluster.catalogue().nodes(2)).containsExactly("a", "b", "c");
+        assertThat(cluster.catalogue().runningJobs()).map(Job::number).containsExactly(merge.number());
+
+        cluster.start(lost);
+        assertThat(awaitEnd(merge.number()).step() == Step.DONE || !hasDecided)
+                .as("a decision stands")
+                .isTrue();
+        cluster.putEverywhere("last");
+        restBriefly();
+        verifyAfterDeletion();
     }
 
     @Test

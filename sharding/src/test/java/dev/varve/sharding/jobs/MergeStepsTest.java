@@ -15,6 +15,11 @@ import dev.varve.commands.shards.Merge;
 import dev.varve.commands.shards.MergeStatus;
 import dev.varve.commands.shards.MergeStatus.State;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.sharding.balance.Balancer;
+import dev.varve.sharding.balance.ClusterPicture;
+import dev.varve.sharding.balance.Places;
+import dev.varve.sharding.balance.Plan;
+import dev.varve.sharding.balance.Trends;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.Job.Step;
@@ -311,7 +316,186 @@ class MergeStepsTest {
         assertThat(job().note()).contains("shard 2", "node 'e' is missing");
     }
 
+    @Test
+    void aMergeThatGetsNoTurnGivesUpAndSaysWhy() {
+        beginAt(Step.WRITE);
+        WritePatience patience = new WritePatience();
+        long minute = TimeUnit.MINUTES.toNanos(1);
+        Action wait = answer(Verb.COMMIT, new MergeStatus(State.READY, 0, 0, "a long command uses shard 1 or 2"));
+        assertThat(patience.after(job(), wait, 0)).isEqualTo(wait);
+        patience.reset();
+        assertThat(patience.after(job(), wait, minute)).isEqualTo(wait);
+        assertThat(patience.after(job(), wait, 2 * minute - 1)).isEqualTo(wait);
+        assertThat(patience.after(job().at(Step.COPY), wait, 2 * minute)).isEqualTo(wait);
+        scene.succeed(patience.after(job(), wait, 2 * minute));
+        assertThat(patience.after(job(), wait, 3 * minute)).isEqualTo(wait);
+        answer(Verb.CANCEL, State.CANCELLED);
+        assertThat(job().note()).isEqualTo("it could not be written for a minute: a long command uses shard 1 or 2");
+    }
+
+    // ---- Repairs beside the merge ----
+
+    private ClusterPicture cluster() {
+        BalancerMemory memory = new BalancerMemory();
+        Picture picture = scene.picture();
+        memory.observe(scene.catalogue, picture, 0);
+        return memory.picture(scene.catalogue, picture, requireNonNull(picture.leader(0)), false, _ -> false);
+    }
+
+    private List<String> plannedMoves() {
+        return Balancer.plan(cluster(), Trends.NONE).steps().stream()
+                .filter(Plan.Move.class::isInstance)
+                .map(Plan.Step::describe)
+                .toList();
+    }
+
+    private void lose(String node) {
+        scene.silent.add(node);
+        scene.write(new Catalogue.Drained(node, true));
+    }
+
+    private Action nextOfMove(int shard) {
+        return JobSteps.next(
+                requireNonNull(scene.catalogue.moveOf(shard)),
+                scene.catalogue,
+                scene.picture(),
+                JobSteps.Target.LIVELY);
+    }
+
+    /** Takes a move of the source from e to a up to its last action. */
+    private void repairSourceOfLeaderlessTarget() {
+        beginAt(Step.WRITE);
+        scene.replica("a", 1).leads = false;
+        lose("e");
+        assertThat(plannedMoves()).containsExactly("move shard 2 from e to a");
+        scene.request(new Wish.Move(2, "e", "a"));
+        assertThat(scene.catalogue.nodes(2)).contains("a");
+        assertThat(plannedMoves()).isEmpty();
+        assertRefused(new Wish.Move(2, "e", "b"), StoreException.Kind.BLOCKED, "job 2 runs");
+        scene.add("a:2", 2);
+        scene.succeed(nextOfMove(2));
+    }
+
+    @Test
+    void theSourceIsRepairedWhileOnlyTheTargetCanEndTheMerge() {
+        repairSourceOfLeaderlessTarget();
+        assertThat(next()).isEqualTo(JobSteps.leaderless(1));
+        scene.group(SOURCE, OTHERS); // The target had decided.
+        scene.succeed(nextOfMove(2));
+        assertThat(scene.catalogue.listed(2))
+                .as("its range stays listed")
+                .isEqualTo(new Catalogue.Listed(UPPER, List.of("a:2", "c:1", "d:1")));
+        scene.succeed(next());
+        assertThat(job().step()).isEqualTo(Step.LINK);
+    }
+
+    @Test
+    void theRepairOfAFrozenSourceDoesNotUndoTheListing() {
+        repairSourceOfLeaderlessTarget();
+        scene.write(new Catalogue.Listed(SOURCE, OTHERS), job().done(1));
+        scene.succeed(nextOfMove(2));
+        assertThat(scene.catalogue.runningJobs()).isEmpty();
+        assertThat(scene.catalogue.isRetired(2)).isTrue();
+    }
+
+    @Test
+    void aRepairEndsWhenItsShardIsGone() {
+        repairSourceOfLeaderlessTarget();
+        scene.catalogue = scene.catalogue.with(scene.catalogue.markingGone(List.of(2)));
+        scene.succeed(nextOfMove(2));
+        assertThat(requireNonNull(scene.catalogue.job(2)).step()).isEqualTo(Step.CANCELLED);
+    }
+
+    @Test
+    void theVotersOfTheTargetChangeOnlyAfterTheCancellation() {
+        beginAt(Step.WRITE);
+        scene.on("b").remove(1);
+        assertThat(Upkeep.next(1, scene.catalogue, scene.picture())).isNull();
+        scene.request(new Wish.Move(1, "b", "d"));
+        assertThat(nextOfMove(1)).isInstanceOf(Action.Wait.class);
+        answer(Verb.CANCEL, State.CANCELLED);
+        assertThat(job().note()).isEqualTo("shard 1 lacks a replica, and is repaired first");
+        assertThat(orders(nextOfMove(1))).containsExactly(new Order.Create("d", 1, "a"));
+    }
+
     // ---- Retired shards ----
+
+    @Test
+    void aRetiredShardGivesItsPlaceToARepairIfItsKeysHaveALeader() {
+        finishMerge();
+        Retirements retirements = new Retirements();
+        Catalogue.Listed source = requireNonNull(scene.catalogue.listed(2));
+        scene.silent.add("b");
+        assertThat(Places.inTheWay(cluster())).isEmpty();
+        scene.roomBytes = Scene.SIZE_BYTES;
+        assertThat(retirements.giveWay(Places.inTheWay(cluster()), scene.catalogue))
+                .isEmpty();
+        assertThat(orders(retirements.next(source, scene.catalogue, scene.picture())))
+                .isEmpty();
+        scene.nowMicros += TimeUnit.SECONDS.toMicros(30);
+        assertThat(orders(retirements.next(source, scene.catalogue, scene.picture())))
+                .contains(new Order.Release("c", 2, true));
+        scene.replica("a", 3).leads = false;
+        assertThat(orders(retirements.next(source, scene.catalogue, scene.picture())))
+                .isEmpty();
+    }
+
+    @Test
+    void aRetiredShardGivesItsTurnToARepair() {
+        finishMerge();
+        lose("b");
+        assertThat(plannedMoves()).containsExactly("move shard 3 from b to d");
+        scene.request(new Wish.Move(1, "b", "d"));
+        assertThat(plannedMoves()).isEmpty();
+        scene.succeed(new Action.Write(new Retirements().giveWay(Places.inTheWay(cluster()), scene.catalogue)));
+        scene.succeed(nextOfMove(1));
+        assertThat(plannedMoves()).containsExactly("move shard 3 from b to d");
+    }
+
+    @Test
+    void aRetiredShardIsRefilledLast() {
+        finishMerge();
+        scene.on("b").keySet().removeAll(List.of(1, 3));
+        assertThat(Upkeep.next(1, scene.catalogue, scene.picture())).isNull();
+        scene.group(MERGE.first(), THREE);
+        assertThat(Upkeep.next(1, scene.catalogue, scene.picture())).isInstanceOf(Action.Write.class);
+    }
+
+    @Test
+    void aRefusalNamesTheRetiredShardsAndWhenTheyGo() {
+        finishMerge();
+        Wish split = new Wish.SplitAt(bytes("t"));
+        scene.replicaLimit = 4;
+        assertRefused(
+                split, StoreException.Kind.BLOCKED, "retired shards 1 and 2", "in about 10 minutes", "shards move");
+        scene.silent.addAll(List.of("d", "e"));
+        assertThatThrownBy(() -> scene.request(split))
+                .hasMessageContaining("add a node")
+                .hasMessageNotContaining("move");
+        scene.roomBytes = 1;
+        assertRefused(split, StoreException.Kind.DISK_FULL, "the retired shard 1,");
+    }
+
+    @Test
+    void mergesBorrowOnePlaceForRepairsAndReturnItSoon() {
+        finishMerge();
+        Descriptor lower = MERGE.first().split(bytes("t"), 4, THREE);
+        for (Descriptor shard : List.of(lower, child(lower))) {
+            scene.group(shard, THREE);
+            scene.write(new Catalogue.Listed(shard, THREE));
+        }
+        scene.replicaLimit = 5;
+        assertRefused(new Wish.Merge(3, 4), StoreException.Kind.BLOCKED, "places for repairs", "in about 30 seconds");
+        Retirements retirements = new Retirements();
+        for (int left : List.of(2, 0)) {
+            scene.catalogue
+                    .retired()
+                    .forEach(row -> scene.succeed(retirements.next(row, scene.catalogue, scene.picture())));
+            assertThat(scene.catalogue.retired()).hasSize(left);
+            scene.nowMicros += TimeUnit.SECONDS.toMicros(30);
+        }
+        scene.request(new Wish.Merge(3, 4));
+    }
 
     private void finishMerge() {
         beginAt(Step.LINK);

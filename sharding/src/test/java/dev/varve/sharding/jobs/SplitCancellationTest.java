@@ -19,6 +19,7 @@ import dev.varve.replication.reconfiguration.MemberChange;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.Shards;
+import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.Job.Step;
 import dev.varve.sharding.jobs.Request.Wish;
@@ -104,6 +105,47 @@ class SplitCancellationTest {
         assertThat(job().step()).isEqualTo(Step.LINK);
         assertThat(job().isCancelling()).isFalse();
         assertThat(next(Orders.CHECKED)).isNull();
+    }
+
+    @Test
+    void aSplitThatGetsNoTurnGivesUpAndSaysWhy() {
+        scene.write(job().at(Step.WRITE));
+        WritePatience patience = new WritePatience();
+        for (long nanos : List.of(0L, JobSteps.PATIENCE.toNanos())) {
+            scene.succeed(patience.after(job(), new Action.Wait("a long command uses it"), nanos));
+        }
+        scene.succeed(next(Orders.NONE));
+        assertThat(job().step()).isEqualTo(Step.CANCELLED);
+        assertThat(job().note()).endsWith("a long command uses it");
+    }
+
+    @Test
+    void theMoveOfALostReplicaCancelsTheSplitAtOnce() {
+        scene.silent.add("c");
+        scene.request(new Wish.Move(1, "c", "d"));
+        assertThat(scene.catalogue.runningJobs()).map(Job::kind).containsExactly(Job.Kind.MOVE);
+    }
+
+    @Test
+    void eachShardOfAWrittenSplitIsRepairedWhileTheOtherHasNoLeader() {
+        Catalogue linking = scene.catalogue.with(List.of(job().linking()));
+        for (int sound : List.of(1, 2)) {
+            scene.catalogue = linking;
+            scene.group(FIRST.split(bytes("m"), 2, THREE), THREE);
+            scene.group(Scene.child(FIRST.split(bytes("m"), 2, THREE)), THREE);
+            scene.replica("a", 3 - sound).leads = false;
+            scene.on("c").remove(sound);
+            scene.succeed(JobSteps.next(job(), scene.catalogue, scene.picture(), JobSteps.Target.LIVELY));
+            scene.succeed(Upkeep.next(sound, scene.catalogue, scene.picture()));
+            assertThat(scene.catalogue.runningJobs()).map(Job::kind).containsExactly(Job.Kind.SPLIT, Job.Kind.REFILL);
+
+            scene.replica("a", sound).leads = false;
+            Catalogue.Listed row = Objects.requireNonNull(scene.catalogue.listed(sound));
+            scene.request(new Wish.Recover(new Catalogue.Listed(row.descriptor(), List.of("a:2"), 1)));
+            assertThat(scene.catalogue.moveOf(sound))
+                    .as("a recovery cancels the repair")
+                    .isNull();
+        }
     }
 
     @Test
