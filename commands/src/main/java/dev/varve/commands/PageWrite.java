@@ -76,7 +76,7 @@ final class PageWrite implements Role {
         return requests;
     }
 
-    private static boolean isRequest(FrameCursor frame) {
+    static boolean isRequest(FrameCursor frame) {
         return frame.keyspace() == Frames.SYSTEM && RequestRecord.isRow(frame.key());
     }
 

@@ -69,7 +69,7 @@ public final class SourcePages {
         Position next = from.revision() == 0 ? new Position(revision, 0, from.cursor()) : readLog(page, from, revision);
         boolean hasLog = next.revision() == revision;
         if (hasLog && !page.isFull()) {
-            next = new Position(revision, 0, scan(page, from.cursor(), revision));
+            next = new Position(revision, 0, scan(state, page, from.cursor(), revision));
         }
         PageReply.Needs needs = new PageReply.Needs(
                 state.clusterLevel(),
@@ -96,7 +96,7 @@ public final class SourcePages {
     }
 
     /** Returns the next cursor. */
-    private byte[] scan(PageBuilder page, byte[] cursor, long revision) throws IOException {
+    static byte[] scan(StateMachine state, PageBuilder page, byte[] cursor, long revision) throws IOException {
         for (KeyRange section : page.unscanned(cursor, state.log().clock().steadyMicros())) {
             try (RangeReader items = state.range(section.start(), section.end(), true, revision)) {
                 for (RangeItem item = items.next(); item != null; item = items.next()) {

@@ -68,12 +68,12 @@ public record Event(
 
         public static final Range HIDDEN = new Range(ShownKey.HIDDEN, ShownKey.HIDDEN);
 
-        private void write(JsonWriter json) {
+        void write(JsonWriter json) {
             json.object("start", start, (key, fields) -> key.write("key", fields));
             json.object("end", end, (key, fields) -> key.write("key", fields));
         }
 
-        private static Range read(JsonFields json) {
+        static Range read(JsonFields json) {
             return new Range(
                     json.optionalObject("start", fields -> ShownKey.read("key", fields)),
                     json.optionalObject("end", fields -> ShownKey.read("key", fields)));

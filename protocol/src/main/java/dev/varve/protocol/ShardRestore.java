@@ -4,7 +4,7 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The recovery of a shard that has no usable replica: the answer of {@value Routes#SHARDS_RESTORE}.
+ * The recovery of a shard that has no usable replica: the main part of a {@link ShardRestoreAnswer}.
  *
  * @param from the node that gets the new replica; null if the shard is removed
  * @param epoch counts the recoveries of the shard, with this one
@@ -25,16 +25,18 @@ public record ShardRestore(
         boolean recovered) {
 
     public String toJson() {
-        return JsonWriter.line(json -> {
-            json.number("shard", shard);
-            json.text("from", from);
-            json.number("epoch", epoch);
-            json.number("archiveOf", archiveOf);
-            json.time("lastEntry", lastEntry);
-            json.flag("partial", partial);
-            json.number("mergedInto", mergedInto);
-            json.flag("recovered", recovered);
-        });
+        return JsonWriter.line(this::write);
+    }
+
+    void write(JsonWriter json) {
+        json.number("shard", shard);
+        json.text("from", from);
+        json.number("epoch", epoch);
+        json.number("archiveOf", archiveOf);
+        json.time("lastEntry", lastEntry);
+        json.flag("partial", partial);
+        json.number("mergedInto", mergedInto);
+        json.flag("recovered", recovered);
     }
 
     /** Reads the answer of a server of any version. */

@@ -49,6 +49,13 @@ public record Track(
         return end != null && settledRevision() >= end.revision() ? end : null;
     }
 
+    /** False if an ancestor's archive ends before its split. A link is stored before the piece with the split. */
+    public boolean isReached() {
+        return parent == null
+                || (parent.isReached()
+                        && parent.period.lastIndex() >= first.checkpoint().index());
+    }
+
     /** True if the group has begun by a revision, and has not been merged. */
     boolean existsAt(long revision) {
         ShardEnd end = end();

@@ -1,24 +1,16 @@
 package dev.varve.backup.restore;
 
-import dev.varve.backup.catalog.ArchivedEntry;
 import dev.varve.backup.catalog.ClusterCatalog;
 import dev.varve.backup.catalog.ClusterStart;
-import dev.varve.backup.catalog.Track;
-import dev.varve.backup.catalog.TrackEntries;
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.format.BackupName;
-import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Merge;
-import dev.varve.storage.engine.StateMachine;
-import dev.varve.storage.engine.StoreRestore;
 import dev.varve.storage.files.Founding;
 import dev.varve.storage.files.StagedDirectories;
-import dev.varve.storage.format.Frames;
 import dev.varve.storage.io.Environment;
-import dev.varve.storage.log.LogState;
 import dev.varve.storage.manifest.ManifestState;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -27,18 +19,20 @@ import java.util.List;
 /**
  * Replays the whole archive of one shard into a {@linkplain StagedDirectories staged store} on a node of its cluster.
  * Unlike a {@link Restore} it changes nothing in the data, since the other shards go on: the store keeps the
- * incarnation, the deadlines, and the rows of unfinished writes across shards.
+ * incarnation, the deadlines, and the rows of unfinished writes across shards. A shard that is younger than the
+ * archive is {@linkplain ShardAssembly assembled} from earlier ones.
  */
 public final class ShardStaging {
 
     /**
      * A staged store.
      *
-     * @param shard the wanted shard, or an ancestor if the archive ends before the split
+     * @param shard the wanted shard, or its parent if the job that creates it has not listed it
      * @param node the node whose directory has it
-     * @param moment the end of the archive
+     * @param moment the end of the archive; the earliest one if there are several
+     * @param archives the groups whose archives it is made of
      */
-    public record Result(int shard, String node, RestoredMoment moment) {}
+    public record Result(int shard, String node, RestoredMoment moment, List<Integer> archives) {}
 
     private ShardStaging() {}
 
@@ -68,82 +62,85 @@ public final class ShardStaging {
             throw new BackupException(data + " is not the directory of a node of a cluster. Give the --data of the node"
                     + " that gets the shard. A new node must join the cluster first.");
         }
-        long incarnation = root.identity().incarnation();
-        List<ClusterStart> starts = starts(ClusterCatalog.read(repository), incarnation, shard);
-        Track newest = tracks(starts, shard).getFirst();
-        List<Track> tracks = tracks(starts, shard).stream()
-                .filter(track -> track.period().equals(newest.period()))
-                .toList();
-        long lastRevision = Math.max(newest.first().revision(), newest.period().lastRevision());
-        ClusterPlan plan = new ClusterPlan(starts, lastRevision, 0, 0);
-
-        Descriptor reached;
-        LogState end;
-        try (ReplayedStore replayed = ReplayedStore.open(
-                plan, tracks, ShardStaging::replayAll, environment, directories.staging(shard), progress)) {
-            reached = reached(newest, replayed.store().state());
-            end = replayed.store().end();
-            if (!reached.isRetired()) {
-                replayed.store().stage(directories, reached.id(), incarnation);
-            }
+        String node = root.identity().nodeId().substring(0, separator);
+        List<ClusterStart> starts =
+                starts(ClusterCatalog.read(repository), root.identity().incarnation());
+        ShardArchives archives = new ShardArchives(starts, shard, directories, environment, progress);
+        boolean isArchived = !archives.tracks(shard).isEmpty();
+        if (!isArchived && !root.isSharded()) {
+            throw unknown(shard, node);
+        }
+        Result result;
+        try (var _ = directories.lockStaging(shard)) {
+            result = isArchived ? stageOwn(archives, shard, node) : assemble(archives, data, node, root.clusterLevel());
+        } catch (WrongShard e) {
+            directories.removeStaging(shard);
+            throw e;
         }
         directories.removeStaging(shard);
-        Merge merge = reached.mergedInto();
-        if (merge != null) {
-            throw new BackupException("Shard " + reached.id() + " has been merged into shard " + merge.merged()
-                    + ". Restore that shard, if it is lost. 'varve shards recover " + reached.id()
-                    + " --empty' then removes this one.");
-        }
-        return new Result(
-                reached.id(),
-                root.identity().nodeId().substring(0, separator),
-                new RestoredMoment(
-                        newest.base().name(),
-                        Times.ofMicros(end.timeMicros()),
-                        end.lastIndex(),
-                        end.nextRevision() - 1));
+        return result;
     }
 
-    /** Returns the backups of a cluster, newest first. One of them leads to a shard. */
-    private static List<ClusterStart> starts(ClusterCatalog catalog, long incarnation, int shard)
-            throws BackupException {
+    /** Returns the backups of a cluster, newest first. */
+    private static List<ClusterStart> starts(ClusterCatalog catalog, long incarnation) throws BackupException {
         List<ClusterStart> starts = catalog.starts().reversed().stream()
                 .filter(start -> start.backup().incarnation() == incarnation)
                 .toList();
         if (starts.isEmpty()) {
             throw new BackupException("The repository has no complete backup of this node's cluster, "
                     + BackupName.incarnationText(incarnation) + ". 'varve backup list' shows its backups.");
-        } else if (tracks(starts, shard).isEmpty()) {
-            throw new BackupException("The repository has no archive of shard " + shard + ". If the shard is younger"
-                    + " than the archive, restore its parent. 'varve shards recover " + shard + " --from NODE"
-                    + " --restored --dry-run' names that shard.");
         }
         return starts;
     }
 
-    private static List<Track> tracks(List<ClusterStart> starts, int shard) {
-        return starts.stream()
-                .flatMap(start -> start.tracks().stream())
-                .filter(track -> track.shard() == shard)
-                .toList();
-    }
-
-    private static void replayAll(Track track, StoreRestore store, ProgressListener progress) throws IOException {
-        TrackEntries entries = track.entries(progress);
-        for (ArchivedEntry archived; (archived = entries.next()) != null; ) {
-            store.replay(archived.entry(), Long.MAX_VALUE);
+    private static Result stageOwn(ShardArchives archives, int shard, String node) throws IOException {
+        try (ReplayedStore replayed = archives.replay(shard)) {
+            requireUnmerged(ShardArchives.own(shard, replayed.store()));
+            RestoredMoment end = archives.end(shard, replayed.store());
+            archives.stage(replayed.store(), shard);
+            return new Result(shard, node, end, List.of(shard));
         }
     }
 
-    /** A link is stored before the parent's piece with the split. So the archive can end in an ancestor. */
-    private static Descriptor reached(Track track, StateMachine state) throws IOException {
-        for (Track each = track; each != null && each.shard() != Descriptor.ROOT; each = each.parent()) {
-            StateMachine.Found row = state.get(Frames.SYSTEM, Descriptor.key(each.shard()), Long.MAX_VALUE, false);
-            if (row != null) {
-                return Descriptor.decode(row.value());
-            }
+    private static Result assemble(ShardArchives archives, Path data, String node, int level) throws IOException {
+        int shard = archives.shard();
+        NodeCatalogue catalogue = NodeCatalogue.read(
+                archives.environment(), data, archives.directories().staging(shard));
+        Descriptor wanted = catalogue.storeFor(shard);
+        if (wanted == null) {
+            throw unknown(shard, node);
         }
-        throw new BackupException("The archive ends before shards were enabled. Run 'varve shards recover "
-                + track.shard() + " --from NODE --empty', and put the keys back with 'varve restore --into'.");
+        requireUnmerged(wanted);
+        if (wanted.isSharded() && !archives.tracks(wanted.id()).isEmpty()) {
+            return stageOwn(archives, wanted.id(), node); // The parent in a running split may need this store too.
+        }
+        ShardAssembly assembly = new ShardAssembly(archives, wanted, level);
+        RestoredMoment end = assembly.stage(catalogue.shards());
+        return new Result(wanted.id(), node, end, assembly.used());
+    }
+
+    private static void requireUnmerged(Descriptor shard) throws WrongShard {
+        Merge merge = shard.mergedInto();
+        if (merge != null) {
+            throw new WrongShard("Shard " + shard.id() + " has been merged into shard " + merge.merged()
+                    + ". Restore that shard, if it is lost. 'varve shards recover " + shard.id()
+                    + " --empty' then removes this one.");
+        }
+    }
+
+    private static WrongShard unknown(int shard, String node) {
+        return new WrongShard("The repository has no archive of shard " + shard + ", and node " + node
+                + " does not know that shard. 'varve shards list' shows the shards. If the node was down, start it"
+                + " first.");
+    }
+
+    /** A refusal after which no repetition needs the downloaded files. */
+    private static final class WrongShard extends BackupException {
+
+        private static final long serialVersionUID = 1;
+
+        WrongShard(String message) {
+            super(message);
+        }
     }
 }

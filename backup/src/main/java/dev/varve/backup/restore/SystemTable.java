@@ -8,6 +8,7 @@ import dev.varve.commands.shards.Intake;
 import dev.varve.commands.shards.PinRow;
 import dev.varve.commands.shards.PreparedRow;
 import dev.varve.commands.shards.RestoredRow;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
@@ -17,8 +18,10 @@ import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
-import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
 
 /** The tables of the system keyspace that a restore changes. {@code docs/formats/requests.md} has their formats. */
 enum SystemTable {
@@ -30,6 +33,8 @@ enum SystemTable {
 
     /** The prepared rows and the decision rows of writes across shards. */
     ATTEMPTS(PreparedRow.KIND, DecisionRow.KIND),
+
+    PREPARED(PreparedRow.KIND),
 
     /** The settings of the balancer, the drained nodes and the gone ids. They follow the number of replicas. */
     BALANCER(new byte[] {12, 0}, 12),
@@ -69,6 +74,10 @@ enum SystemTable {
         return new byte[] {(byte) (lastKind + 1)};
     }
 
+    boolean has(byte[] key) {
+        return KeyRange.closedOpen(start, end()).contains(key);
+    }
+
     /** Opens the keys of the rows that are visible now. */
     RangeReader rows(StateMachine state) {
         long revision = state.openSnapshot();
@@ -81,11 +90,18 @@ enum SystemTable {
 
     /** Returns the values of the rows that are visible now. They must be few. */
     List<byte[]> values(StateMachine state) throws IOException {
-        List<byte[]> values = new ArrayList<>();
+        return List.copyOf(entries(state).values());
+    }
+
+    /** Like {@link #values}, with the keys. */
+    SortedMap<byte[], byte[]> entries(StateMachine state) throws IOException {
+        SortedMap<byte[], byte[]> values = new TreeMap<>(Arrays::compareUnsigned);
         try (RangeReader rows = rows(state)) {
             for (RangeItem row = rows.next(); row != null; row = rows.next()) {
-                values.add(requireNonNull(state.get(Frames.SYSTEM, row.key(), rows.revision(), false))
-                        .value());
+                values.put(
+                        row.key(),
+                        requireNonNull(state.get(Frames.SYSTEM, row.key(), rows.revision(), false))
+                                .value());
             }
         }
         return values;

@@ -161,7 +161,7 @@ class ShardStagingTest {
 
     @Test
     void aWrongShardClusterOrDirectoryIsRefusedBeforeAnyFileIsWritten() throws IOException {
-        assertThatThrownBy(() -> stage(3)).hasMessageContainingAll("no archive of shard 3", "its parent");
+        assertThatThrownBy(() -> stage(3)).hasMessageContainingAll("no archive of shard 3", "does not know");
         assertThat(node.files().exists(DATA.resolve("shards"))).isFalse();
         node = node(5);
         assertThatThrownBy(() -> stage(2)).hasMessageContaining("no complete backup of this node's cluster");

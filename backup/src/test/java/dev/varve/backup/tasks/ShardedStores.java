@@ -113,6 +113,15 @@ public final class ShardedStores implements AutoCloseable {
     /** How many of its last entries each log gives. */
     long retainedEntries = Long.MAX_VALUE;
 
+    /** The group whose log no node sends; -1 if there is none. */
+    int stalled = -1;
+
+    /** Logs one entry of a job. */
+    @FunctionalInterface
+    interface JobEntry {
+        void log() throws IOException;
+    }
+
     private final class Group {
         final SimulatedEnvironment disk;
         final Store store;
@@ -293,14 +302,59 @@ public final class ShardedStores implements AutoCloseable {
     }
 
     private void split(Group parent, byte @Nullable [] key) throws IOException {
+        for (JobEntry entry : splitting(parent.descriptor.id(), key)) {
+            entry.log();
+        }
+    }
+
+    /** Returns the write of a split, and its two trims. */
+    List<JobEntry> splitting(int shard, byte @Nullable [] key) {
+        Group parent = group(shard);
         int id = nextId();
         Descriptor after = parent.descriptor.split(key, id, List.of(parent.store.nodeId()));
         Descriptor first = after.first(after.children().getLast());
-        parent.write(new SplitMark(id, null).addTo(first.addTo(after.addTo(new FrameEncoder(0)))), 0);
-        parent.descriptor = after;
-        Group child = link(parent, first);
-        trim(parent);
-        trim(child);
+        return List.of(
+                () -> {
+                    parent.write(new SplitMark(id, null).addTo(first.addTo(after.addTo(new FrameEncoder(0)))), 0);
+                    parent.descriptor = after;
+                    var _ = link(parent, first);
+                },
+                () -> trim(parent),
+                () -> trim(group(id)));
+    }
+
+    Descriptor descriptor(int shard) {
+        return group(shard).descriptor;
+    }
+
+    int shardOf(String key) {
+        return groupOf(key).descriptor.id();
+    }
+
+    /** Writes rows that the model of the writes does not get, and returns their revision. */
+    long writeRows(int shard, FrameEncoder rows) throws IOException {
+        return group(shard).write(rows, 0);
+    }
+
+    /** Returns a copy of the disk of a node, whose stores are open. */
+    SimulatedFileSystem copyOfDisk() {
+        return new SimulatedFileSystem(group(0).disk.files().disk().copy());
+    }
+
+    /** Logs the members of a group. */
+    void configure(int shard) throws IOException {
+        Group group = group(shard);
+        StateMachine state = group.store.state();
+        LogState end = state.log().state();
+        LogEntry entry = new LogEntry(
+                RecordType.CONFIGURATION,
+                end.lastIndex() + 1,
+                group.term,
+                end.timeMicros(),
+                end.nextRevision(),
+                RaftConfiguration.alone(group.store.nodeId()).toFrame().payload());
+        state.apply(entry, state.log().append(List.of(entry))[0]);
+        state.publish();
     }
 
     private Group link(Group parent, Descriptor first) throws IOException {
@@ -390,33 +444,46 @@ public final class ShardedStores implements AutoCloseable {
 
         /** Takes the next step, unless it must wait for a write across shards. Returns true if a step is left. */
         public boolean step() throws IOException {
-            switch (last) {
-                case NONE -> {
-                    for (Group group : List.of(group(0), target, source)) {
-                        group.write(ClusterLevel.row(ClusterLevel.VERSION_0_5), 0);
-                    }
-                    target.write(withoutCopy(), 0);
-                    last = Step.OPEN;
+            if (last != Step.LIST && (last != Step.COPY || (target.prepared.isEmpty() && source.prepared.isEmpty()))) {
+                List<Step> steps = List.of(Step.values());
+                for (JobEntry entry : entries(steps.get(steps.indexOf(last) + 1))) {
+                    entry.log();
                 }
-                case OPEN -> {
-                    copy();
-                    last = Step.COPY;
-                }
-                case COPY -> {
-                    if (target.prepared.isEmpty() && source.prepared.isEmpty()) {
-                        prepare();
-                    }
-                }
-                case PREPARE -> decide();
-                case DECIDE -> finishSource();
-                case FINISH -> {
-                    trim(group(merge.merged()));
-                    Stream.of(target, source, group(merge.merged())).forEach(group -> group.merging = null);
-                    last = Step.LIST;
-                }
-                case LIST -> {}
             }
             return last != Step.LIST;
+        }
+
+        /** Returns the entries of a step. It counts as taken from the first one on. */
+        List<JobEntry> entries(Step step) {
+            List<JobEntry> entries = switch (step) {
+                case NONE -> List.of();
+                case OPEN ->
+                    List.of(level(group(0)), level(target), level(source), () -> target.write(withoutCopy(), 0));
+                case COPY -> List.of(this::copy);
+                case PREPARE -> List.of(this::prepare, this::copy);
+                case DECIDE -> List.of(this::decide, () -> group(merge.merged()).write(new FrameEncoder(0), 0));
+                case FINISH -> List.of(this::finishSource);
+                case LIST -> List.of(this::list);
+            };
+            return entries.stream()
+                    .<JobEntry>map(entry -> () -> {
+                        entry.log();
+                        last = step;
+                    })
+                    .toList();
+        }
+
+        MergePlan plan() {
+            return intake.plan();
+        }
+
+        private static JobEntry level(Group group) {
+            return () -> group.write(ClusterLevel.row(ClusterLevel.VERSION_0_5), 0);
+        }
+
+        private void list() throws IOException {
+            trim(group(merge.merged()));
+            Stream.of(target, source, group(merge.merged())).forEach(group -> group.merging = null);
         }
 
         private FrameEncoder withoutCopy() {
@@ -442,8 +509,6 @@ public final class ShardedStores implements AutoCloseable {
         private void prepare() throws IOException {
             source.frozenAt = source.store.revision();
             source.frozenAt = source.write(add(new FrameEncoder(0), FrameKind.PUT, Frames.SYSTEM, row, new byte[1]), 0);
-            copy();
-            last = Step.PREPARE;
         }
 
         private void decide() throws IOException {
@@ -453,8 +518,6 @@ public final class ShardedStores implements AutoCloseable {
             target.descriptor = retired;
             Group merged = link(target, merge.first());
             merged.merging = this;
-            merged.write(new FrameEncoder(0), 0); // The first entry of its leader.
-            last = Step.DECIDE;
         }
 
         private void finishSource() throws IOException {
@@ -462,7 +525,6 @@ public final class ShardedStores implements AutoCloseable {
             source.frozenAt = 0;
             FrameEncoder frames = CommitRevision.add(source.descriptor.addTo(new FrameEncoder(0)), revision);
             source.write(add(frames, FrameKind.DELETE, Frames.SYSTEM, row, new byte[0]), revision);
-            last = Step.FINISH;
         }
     }
 
@@ -540,17 +602,7 @@ public final class ShardedStores implements AutoCloseable {
             Group group = new Group(new SimulatedEnvironment(files, clock, revision), descriptor, old.leader);
             group.term = Epochs.firstTerm(Epochs.of(old.term) + 1);
             groups.put(descriptor.id(), group);
-            StateMachine state = group.store.state();
-            LogState end = state.log().state();
-            LogEntry entry = new LogEntry(
-                    RecordType.CONFIGURATION,
-                    end.lastIndex() + 1,
-                    group.term,
-                    end.timeMicros(),
-                    end.nextRevision(),
-                    RaftConfiguration.alone(group.store.nodeId()).toFrame().payload());
-            state.apply(entry, state.log().append(List.of(entry))[0]);
-            state.publish();
+            configure(descriptor.id());
         }
     }
 
@@ -728,7 +780,9 @@ public final class ShardedStores implements AutoCloseable {
                 throw new UnavailableException(UnavailableException.Reason.SILENT, address() + " is down.", null);
             }
             Group group = groups.get(shard);
-            if (group == null || ((asLeader || shard != 0) && group.leader != number)) {
+            if (group == null
+                    || (asLeader && shard == stalled)
+                    || ((asLeader || shard != 0) && group.leader != number)) {
                 throw new UnavailableException(
                         UnavailableException.Reason.NO_REPLICA, address() + " does not lead.", null);
             }

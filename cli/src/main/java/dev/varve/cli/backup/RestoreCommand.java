@@ -305,7 +305,8 @@ public final class RestoreCommand implements Callable<Integer> {
                 var _ = new Interruptible(console, "The restore is not finished. Repeat the command to continue it.")) {
             OpenRepository open = OpenRepository.open(objects, repository.cipher(console, environment));
             ShardStaging.Result result;
-            try (TaskProgress progress = new TaskProgress(console)) {
+            try (var _ = LogConfiguration.hideStorageInfo();
+                    TaskProgress progress = new TaskProgress(console)) {
                 result = ShardStaging.run(open, environment, directory.toAbsolutePath(), id, progress);
             }
             var _ = Thread.interrupted(); // An interrupt could close standard output.

@@ -77,10 +77,13 @@ final class RestoreReport {
         }
         String node = Reports.text(result.node());
         print("restored", List.of(describe(result.moment(), now)));
-        print(
-                "shard",
-                List.of(result.shard() + ", staged on node " + node
-                        + (result.shard() == wanted ? "" : ". The archive ends before shard " + wanted + " began")));
+        print("shard", List.of(result.shard() + ", staged on node " + node));
+        if (!result.archives().equals(List.of(wanted))) {
+            String groups = result.archives().stream()
+                    .map(id -> id == 0 ? "the store without shards" : "shard " + id)
+                    .collect(Collectors.joining(", "));
+            print("keys", List.of("from " + groups + ", since the archive ends before shard " + wanted + " began"));
+        }
         print("next", List.of("varve shards recover " + wanted + " --from " + node + " --restored"));
     }
 

@@ -11,7 +11,7 @@ import dev.varve.cli.Usage;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardRecovery;
-import dev.varve.protocol.ShardRestore;
+import dev.varve.protocol.ShardRestoreAnswer;
 import dev.varve.protocol.ShardStatus;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
@@ -164,15 +164,15 @@ final class RecoverCommand implements Callable<Integer> {
         try (VarveClient client = connection.connect()) {
             ShardClient shards = new ShardClient(client, console, connection.timeout());
             requireRoot(shards, id);
-            ShardRestore restore = shards.restore(id, from, empty, false);
+            ShardRestoreAnswer restore = shards.restore(id, from, empty, false);
             RestoreWords.warnings(restore).forEach(console::say);
             shards.copies().planWarnings().forEach(console::say);
             if (!dryRun) {
                 confirm(shards, name(id));
                 console.say("Recovering " + name(id) + "...");
-                restore = shards.restore(id, restore.from(), empty, true);
+                restore = shards.restore(id, restore.restore().from(), empty, true);
             }
-            print(shards, restore.toJson(), RestoreWords.result(restore));
+            print(shards, restore.toJson(), RestoreWords.result(restore.restore()));
         }
         return ExitCode.OK;
     }

@@ -2,10 +2,13 @@ package dev.varve.cli.shards;
 
 import dev.varve.cli.Printable;
 import dev.varve.protocol.ShardRestore;
+import dev.varve.protocol.ShardRestoreAnswer;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.stream.Collectors;
 
 /** The words for the recovery of a shard that has no usable replica. */
 final class RestoreWords {
@@ -13,7 +16,8 @@ final class RestoreWords {
     private RestoreWords() {}
 
     /** Returns the lines that precede the question. */
-    static List<String> warnings(ShardRestore plan) {
+    static List<String> warnings(ShardRestoreAnswer answer) {
+        ShardRestore plan = answer.restore();
         String shard = "shard " + plan.shard();
         Instant last = plan.lastEntry();
         List<String> lines = new ArrayList<>();
@@ -31,8 +35,15 @@ final class RestoreWords {
             lines.add("Warning: writes across shards near or after that time can be left half done.");
         }
         if (plan.partial()) {
-            lines.add("Warning: that archive lacks a part of the range of " + shard + ". Put these keys back"
-                    + " afterwards, with 'varve restore --into'.");
+            String keys = answer.missing().stream()
+                    .map(range -> ShardText.keys(range.start(), range.end()))
+                    .collect(Collectors.joining(", and "));
+            lines.add("Warning: that archive lacks a part of the range of " + shard
+                    + (keys.isEmpty() ? "" : ": the keys " + keys) + ". "
+                    + (Objects.equals(plan.archiveOf(), plan.shard())
+                            ? "Put these keys back afterwards, with 'varve restore --into'."
+                            : "To get all keys, first run 'varve restore REPOSITORY --shard " + plan.shard()
+                                    + " --data DIR' on that node."));
         }
         lines.add("Warning: this cannot be undone. All other replicas of " + shard
                 + " are deleted, also if their nodes come back.");

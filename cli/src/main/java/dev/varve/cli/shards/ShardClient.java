@@ -18,7 +18,7 @@ import dev.varve.protocol.RequestTarget;
 import dev.varve.protocol.Routes;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardRecovery;
-import dev.varve.protocol.ShardRestore;
+import dev.varve.protocol.ShardRestoreAnswer;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShownKey;
 import dev.varve.protocol.UserStatus;
@@ -167,14 +167,14 @@ public final class ShardClient {
     }
 
     /** Like {@link #recover}, for a shard that has no usable replica. */
-    ShardRestore restore(int shard, @Nullable String from, boolean isEmpty, boolean confirmed) {
+    ShardRestoreAnswer restore(int shard, @Nullable String from, boolean isEmpty, boolean confirmed) {
         RequestTarget target = new RequestTarget(Routes.SHARDS_RESTORE)
                 .with(QueryParameters.SHARD, Integer.toString(shard))
                 .with(QueryParameters.FROM, from)
                 .with(QueryParameters.EMPTY, isEmpty ? "true" : null)
                 .with(QueryParameters.CONFIRM, confirmed ? "true" : null);
         try {
-            return ShardRestore.parse(copies.read(shard, confirmed, send("POST", target)));
+            return ShardRestoreAnswer.parse(copies.read(shard, confirmed, send("POST", target)));
         } catch (Failure e) {
             throw TOO_OLD.equals(e.getMessage())
                     ? new Failure("The server is too old to restore one shard. Upgrade all nodes that run to 0.5.0.", e)

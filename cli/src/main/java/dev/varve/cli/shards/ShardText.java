@@ -232,7 +232,7 @@ public final class ShardText {
         return keys(shard.start(), shard.end());
     }
 
-    private static String keys(@Nullable ShownKey start, @Nullable ShownKey end) {
+    static String keys(@Nullable ShownKey start, @Nullable ShownKey end) {
         if (start == null) {
             return end == null ? "all" : "below " + key(end);
         }

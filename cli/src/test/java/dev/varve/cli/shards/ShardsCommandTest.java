@@ -9,10 +9,12 @@ import dev.varve.cli.ExitCode;
 import dev.varve.cli.FakeServer;
 import dev.varve.cli.Shell;
 import dev.varve.protocol.ClusterStatus;
+import dev.varve.protocol.Event;
 import dev.varve.protocol.RecoveryCopy;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardRecovery;
 import dev.varve.protocol.ShardRestore;
+import dev.varve.protocol.ShardRestoreAnswer;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShardStatus.Node;
 import dev.varve.protocol.ShardStatus.Replica;
@@ -370,8 +372,10 @@ class ShardsCommandTest {
 
     @Test
     void theRecoveryOfALostShardShowsTheEndOfItsArchiveAndAsks() {
-        changeAnswer =
-                new ShardRestore(3, "c", 1, 1, Instant.parse("2026-12-30T03:12:07.250Z"), true, null, false).toJson();
+        changeAnswer = new ShardRestoreAnswer(
+                        new ShardRestore(3, "c", 1, 1, Instant.parse("2026-12-30T03:12:07.250Z"), true, null, false),
+                        List.of(new Event.Range(ShownKey.of("ledger"), null)))
+                .toJson();
         assertThat(shell.run("shards", "recover", "3", "--restored")).isEqualTo(ExitCode.USAGE);
         assertThat(shell.run("shards", "recover", "3", "--from=c", "--restored", "--empty"))
                 .isEqualTo(ExitCode.USAGE);
@@ -380,7 +384,8 @@ class ShardsCommandTest {
         assertThat(shell.run("shards", "recover", "3", "--from=c", "--restored"))
                 .isEqualTo(ExitCode.USAGE);
         assertThat(shell.err())
-                .contains("archive of shard 1", "2026-12-30T03:12:07Z", "half done", "lacks a part", "--yes");
+                .contains("archive of shard 1", "2026-12-30T03:12:07Z", "half done", "lacks a part", "--yes")
+                .contains("the keys from 'ledger' on", "--shard 3");
         assertThat(changes).containsOnly("POST /v1/shards/restore?shard=3&from=c");
 
         changeAnswer = new ShardRestore(2, null, 1, null, null, false, 3, true).toJson();

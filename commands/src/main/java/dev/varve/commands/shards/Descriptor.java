@@ -14,6 +14,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -72,6 +73,16 @@ public record Descriptor(
         this(id, version, range, parent, children, null, null);
     }
 
+    /** Returns a descriptor that only says which keys a restored store has. Any other one of that shard is newer. */
+    public static Descriptor standIn(int id, KeyRange keys) {
+        return new Descriptor(id, 0, keys, NO_PARENT, List.of());
+    }
+
+    /** Returns a {@link #standIn} without keys. */
+    public static Descriptor unknown(int id) {
+        return standIn(id, NO_KEYS);
+    }
+
     public boolean isRetired() {
         return mergedInto != null;
     }
@@ -81,7 +92,7 @@ public record Descriptor(
         return mergedInto == null ? range : mergedInto.formerRange(id);
     }
 
-    /** Returns false for {@link #UNSHARDED}. */
+    /** Returns false for {@link #UNSHARDED}, and for a {@link #standIn}. */
     public boolean isSharded() {
         return version > 0;
     }
@@ -119,6 +130,18 @@ public record Descriptor(
         KeyRange from = new KeyRange(start, one.end());
         KeyRange common = other.end() == null ? from : from.before(other.end());
         return Arrays.equals(common.end(), FIRST_KEY) ? NO_KEYS : common;
+    }
+
+    /** Returns the parts of a range that lie outside another one: at most two, in the order of keys. */
+    public static List<KeyRange> difference(KeyRange keys, KeyRange other) {
+        if (!keys.overlaps(other)) {
+            return keys.isEmpty() ? List.of() : List.of(keys);
+        }
+        byte[] end = other.end();
+        return Stream.of(new KeyRange(null, start(other)), end == null ? NO_KEYS : KeyRange.atLeast(end))
+                .map(side -> intersection(keys, side))
+                .filter(part -> !part.isEmpty())
+                .toList();
     }
 
     /** Returns the first key of a range. It has no bytes if the range has no lower bound. */

@@ -5,7 +5,6 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Intake;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.users.ShardUsers;
-import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.engine.StagedStore;
@@ -21,7 +20,6 @@ import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.manifest.ManifestState;
 import java.io.IOException;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -41,7 +39,8 @@ public final class LostShards {
     /**
      * A staged store.
      *
-     * @param descriptor its own one, at the end of its archive
+     * @param descriptor its own one, at the end of its archive. A store from the archives of earlier shards has a
+     *     {@link Descriptor#standIn}
      * @param lastMicros the cluster time of that end
      */
     public record Archive(Descriptor descriptor, long incarnation, long lastMicros) {}
@@ -61,7 +60,7 @@ public final class LostShards {
      * @param micros the cluster time
      * @param usersRevision the revision of the last change of users
      */
-    record Root(String node, long incarnation, int level, long revision, long micros, long usersRevision) {
+    public record Root(String node, long incarnation, int level, long revision, long micros, long usersRevision) {
 
         static Root of(String node, RootView view) {
             RootReplica replica = view.replica();
@@ -75,15 +74,14 @@ public final class LostShards {
         }
     }
 
-    LostShards(Environment environment, ShardDirectories shards) {
+    public LostShards(Environment environment, ShardDirectories shards) {
         this.environment = environment;
         this.staged = new StagedDirectories(environment, shards.data());
         this.shards = shards;
     }
 
     /** Returns the staged store of a shard, or null. */
-    @Nullable
-    Archive archive(int shard) throws IOException {
+    public @Nullable Archive archive(int shard) throws IOException {
         ManifestState state = staged.state(shard);
         if (state == null) {
             return null;
@@ -97,7 +95,7 @@ public final class LostShards {
     }
 
     /** Replaces the closed replica of a shard, if there is one. After a failure it may be called again. */
-    void enter(Rebirth order, Root root) throws IOException {
+    public void enter(Rebirth order, Root root) throws IOException {
         int id = order.shard.id();
         try (StagedStore copy = open(order, root)) {
             adapt(copy.store(), order, root);
@@ -138,7 +136,7 @@ public final class LostShards {
         StateMachine state = store.state();
         FrameEncoder early = ClusterLevel.add(new FrameEncoder(0), Math.max(root.level, state.clusterLevel()));
         if (descriptor(state, shard.parent()) == null) {
-            (order.parent != null ? order.parent : unknown(shard.parent())).addTo(early);
+            (order.parent != null ? order.parent : Descriptor.unknown(shard.parent())).addTo(early);
         }
         // The root's leader may take the users of this shard for confirmed.
         FrameEncoder late = ShardUsers.addRow(new FrameEncoder(0), root.usersRevision);
@@ -164,11 +162,6 @@ public final class LostShards {
         // A restored prepared row may yet be finished, with a commit revision from before the loss.
         long least = Math.max(root.micros, root.revision + 1);
         store.write(late.behind(new RevisionFrame(least, RevisionFrame.SETTLES_NOTHING)));
-    }
-
-    /** Any other descriptor of a shard is newer than this one. */
-    private static Descriptor unknown(int shard) {
-        return new Descriptor(shard, 0, new KeyRange(new byte[0], new byte[0]), Descriptor.NO_PARENT, List.of());
     }
 
     private static Descriptor own(StateMachine state, int shard) throws IOException {

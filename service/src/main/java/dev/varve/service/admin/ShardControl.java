@@ -1,10 +1,12 @@
 package dev.varve.service.admin;
 
 import dev.varve.commands.shards.Merge;
+import dev.varve.protocol.Event;
 import dev.varve.protocol.RecoveryCopy;
 import dev.varve.protocol.ShardJob;
 import dev.varve.protocol.ShardRecovery;
 import dev.varve.protocol.ShardRestore;
+import dev.varve.protocol.ShardRestoreAnswer;
 import dev.varve.protocol.ShardStatus;
 import dev.varve.protocol.ShownKey;
 import dev.varve.replication.node.LostShards;
@@ -170,7 +172,7 @@ public final class ShardControl {
      *
      * @param confirmed false to only check the recovery
      */
-    public CompletableFuture<Recovered<ShardRestore>> restore(
+    public CompletableFuture<Recovered<ShardRestoreAnswer>> restore(
             Caller caller, int shard, @Nullable String from, boolean isEmpty, boolean confirmed, long deadlineNanos) {
         caller.require(Permission.ADMIN);
         AtomicReference<List<ReplicaCopy>> saved = new AtomicReference<>(List.of());
@@ -180,7 +182,14 @@ public final class ShardControl {
                 "shard " + shard + (from == null ? "" : " on " + from)
                         + (isEmpty ? " without keys" : " from its archive"),
                 shards.admin().recoverLost(shard, from, isEmpty, confirmed, caller.sender(), deadlineNanos, saved::set),
-                plan -> new Recovered<>(of(plan, confirmed), copies(shard, saved)));
+                plan -> new Recovered<>(
+                        new ShardRestoreAnswer(
+                                of(plan, confirmed),
+                                plan.missing().stream()
+                                        .map(keys ->
+                                                new Event.Range(bound(keys.start(), caller), bound(keys.end(), caller)))
+                                        .toList()),
+                        copies(shard, saved)));
     }
 
     private static List<RecoveryCopy> copies(int shard, AtomicReference<List<ReplicaCopy>> saved) {
@@ -188,6 +197,10 @@ public final class ShardControl {
                 .map(copy -> new RecoveryCopy(
                         shard, copy.node(), copy.path(), copy.sizeBytes(), copy.roomBytes(), copy.trouble()))
                 .toList();
+    }
+
+    private static @Nullable ShownKey bound(byte @Nullable [] key, Caller reader) {
+        return key == null || key.length == 0 ? null : ShownKey.shortened(key).shownIf(reader::mayReadUnder);
     }
 
     /** Forbids splits inside a prefix, or allows them again. The result repeats {@code kept}. */

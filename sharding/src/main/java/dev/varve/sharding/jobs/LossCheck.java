@@ -48,6 +48,12 @@ public record LossCheck(
         } else if (catalogue.drained().contains(node)) {
             throw invalid("node '" + node + "' is drained", "Choose another node");
         }
+        Job job = catalogue.jobOf(shard);
+        if (archives != null && job != null && known.descriptor(shard) == null && archives.on(node, shard) == null) {
+            throw invalid(
+                    "no node knows that shard " + shard + " was created, and node '" + node + "' has no archive of it",
+                    "Recover shard " + job.shard() + " first");
+        }
         Archive archive = archives == null ? null : archive(node, archives);
         Descriptor descriptor = descriptor(archive);
         Catalogue.Listed row = new Catalogue.Listed(descriptor, RestoredRow.awaiting(node), epoch);
@@ -77,10 +83,9 @@ public record LossCheck(
         }
     }
 
-    /** A shard that is younger than the archives gets the store of an ancestor. */
+    /** A shard that is younger than the archives may get the store of an ancestor. */
     private Archive archive(String node, Archives archives) {
-        List<Integer> line = known.line(shard);
-        for (int id : line) {
+        for (int id : known.line(shard)) {
             Archive archive = archives.on(node, id);
             if (archive != null && archive.incarnation() != incarnation) {
                 throw invalid(
@@ -94,10 +99,7 @@ public record LossCheck(
         }
         throw invalid(
                 "node '" + node + "' has no restored store of shard " + shard,
-                "Run 'varve restore REPOSITORY --shard " + shard + " --data DIR' there"
-                        + (line.size() == 1
-                                ? ""
-                                : ". If the repository lacks that shard, restore its parent, shard " + line.get(1)));
+                "Run 'varve restore REPOSITORY --shard " + shard + " --data DIR' there");
     }
 
     /** The archive of an ancestor must end before the split. */
@@ -106,11 +108,14 @@ public record LossCheck(
         return own != null && ancestor.range().overlaps(own.range());
     }
 
-    /** The archive may be the only one that knows the outcome of the running job. */
+    /** The archive may be the only one that knows the outcome of the running job. A stand-in does not know it. */
     private Descriptor descriptor(@Nullable Archive archive) {
         Descriptor descriptor = known.descriptor(shard);
         Job job = catalogue.jobOf(shard);
-        if (job != null && archive != null && archive.descriptor().id() == shard) {
+        if (job != null
+                && archive != null
+                && archive.descriptor().id() == shard
+                && archive.descriptor().isSharded()) {
             if (descriptor == null) {
                 return archive.descriptor();
             } else if (hasChild(archive.descriptor(), job.child())) {

@@ -3,6 +3,8 @@ package dev.varve.sharding.jobs;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.replication.node.LostShards;
 import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.storage.KeyRange;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +23,15 @@ public record LossPlan(
 
     /** Returns whether the archive lacks a part of the shard's range. */
     public boolean isPartial() {
-        return archive != null && !archive.descriptor().has(row.descriptor().range());
+        return !missing().isEmpty();
+    }
+
+    /** Returns the parts of the shard's range that the archive lacks. */
+    public List<KeyRange> missing() {
+        return archive == null
+                ? List.of()
+                : Descriptor.difference(
+                        row.descriptor().range(), archive.descriptor().range());
     }
 
     public LostShards.Rebirth order() {

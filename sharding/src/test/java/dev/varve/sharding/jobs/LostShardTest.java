@@ -115,7 +115,7 @@ class LostShardTest {
 
         assertThat(refusal(cluster.admin("a").recover(2, "a", false, SYSTEM, soon())))
                 .hasMessageContaining("--shard 2");
-        assertThat(refusal(recover("a", false, true))).hasMessageContainingAll("no restored store", "parent, shard 1");
+        assertThat(refusal(recover("a", false, true))).hasMessageContainingAll("no restored store", "--shard 2");
         assertThat(refusal(recover("c", false, true))).hasMessageContaining("is of the cluster");
         assertThat(recover("b", false, false).join().isPartial()).isFalse();
         assertThat(cluster.catalogue().epoch(2)).isZero();

@@ -172,6 +172,11 @@ public final class StoreRestore implements Closeable {
         append(RecordType.WRITES, timeMicros, frames.payload());
     }
 
+    /** Appends a client write with the time of the last entry. No entry of the old log may follow. */
+    public void amend(FrameEncoder frames) throws IOException {
+        append(RecordType.WRITES, end.timeMicros(), frames.payload());
+    }
+
     private ClusterClock lead() {
         ClusterClock clock = state.log().clock();
         if (!leads) {

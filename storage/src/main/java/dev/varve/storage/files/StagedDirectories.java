@@ -1,5 +1,7 @@
 package dev.varve.storage.files;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.format.SplitMark;
@@ -8,6 +10,7 @@ import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.manifest.Manifest;
 import dev.varve.storage.manifest.ManifestState;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -18,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * ShardDirectories}:
  *
  * <pre>
- * ID.staging  a {@link RestoreDirectory}, in which the archive of the shard is replayed
+ * ID.staging  has a {@link RestoreDirectory} for each archive that is replayed for the shard
  * ID.staged   the result. It appears as a whole, is never opened, and never changes
  * ID.copy     hard links to these files. The node opens this store, and links the new replica from it
  * </pre>
@@ -45,9 +48,21 @@ public final class StagedDirectories {
         return data.resolve(FileName.SHARDS).resolve(shard + suffix);
     }
 
-    /** Returns the directory in which the archive of a shard is replayed. */
+    /** Returns the directory in which the store of a shard is built. */
     public Path staging(int shard) {
         return path(shard, ".staging");
+    }
+
+    /** Returns the directory in which the archive of a group is replayed for a shard. */
+    public Path staging(int shard, int group) {
+        return staging(shard).resolve(Integer.toString(group));
+    }
+
+    /** Creates the directory in which the store of a shard is built, and keeps other restores out of it. */
+    public Closeable lockStaging(int shard) throws IOException {
+        files.createDirectories(staging(shard));
+        AutoCloseable lock = files.lock(staging(shard).resolve(FileName.LOCK));
+        return () -> StoreDirectory.unlock(lock);
     }
 
     private Path staged(int shard) {
@@ -96,9 +111,14 @@ public final class StagedDirectories {
         remove(staged(shard));
     }
 
-    /** Deletes the directory in which the archive of a shard was replayed. */
+    /** Deletes the directory in which the store of a shard was built. */
     public void removeStaging(int shard) throws IOException {
         remove(staging(shard));
+    }
+
+    /** Deletes the replayed archive of one group. */
+    public void removeStaging(int shard, int group) throws IOException {
+        remove(staging(shard, group));
     }
 
     /** Returns the directory for a copy, which does not exist now. */
@@ -140,7 +160,7 @@ public final class StagedDirectories {
     private void remove(Path directory) throws IOException {
         if (files.exists(directory)) {
             removeTree(directory);
-            files.syncDirectory(data.resolve(FileName.SHARDS));
+            files.syncDirectory(requireNonNull(directory.getParent()));
         }
     }
 
