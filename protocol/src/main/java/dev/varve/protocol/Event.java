@@ -36,7 +36,8 @@ import org.jspecify.annotations.Nullable;
  * @param node the node on which it happened; for an election the new leader, or the node that knows none
  * @param user who did it; null if that is unknown, or hidden from the reader
  * @param subject null if the kind has none, or if it is hidden from the reader
- * @param range the keys that were deleted or restored; null for other events
+ * @param range the keys that were deleted or restored. For a split or merge, {@code start} is the boundary, and the
+ *     range has the keys that begin with it. Null for other events
  * @param count how many events this one stands for. A burst is merged into its first event
  * @param warning true if something failed
  * @param message the event in a sentence, without {@code user}, {@code range} and {@code count}. It may contain text of

@@ -138,6 +138,9 @@ public final class EventsCommand implements Callable<Integer> {
         }
         ShownKey start = range.start();
         ShownKey end = range.end();
+        if (event.kind().equals("shard") && start != null) {
+            return " At the key " + Figures.key(start) + ".";
+        }
         return " From " + (start == null ? "the first key" : Figures.key(start))
                 + (end == null ? " to the last key." : " to before " + Figures.key(end) + ".");
     }

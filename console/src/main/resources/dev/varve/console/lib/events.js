@@ -27,7 +27,8 @@ function keys({ start, end }) {
 /** The sentence of an event, and below it what the sentence leaves out. @param {ServerEvent} event */
 function description(event) {
   const details = [
-    event.range && keys(event.range),
+    event.kind === 'shard' && event.range?.start
+      ? ['At the key ', keyBound(event.range.start)] : event.range && keys(event.range),
     event.user && ['By ', event.user],
     event.count > 1 && `${count(event.count)} such events in a row`,
   ].filter(Boolean);

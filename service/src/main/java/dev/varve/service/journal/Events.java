@@ -63,7 +63,7 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
         return series;
     }
 
-    private EventSeries series(String kind) {
+    EventSeries series(String kind) {
         return series.get(Event.KINDS.indexOf(kind));
     }
 
@@ -287,7 +287,7 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
         draft("shard", "drained").about(null, name).record(name + " is drained: it has no replica and no vote.");
     }
 
-    /** The event names no key, so that every reader may see it. */
+    /** The key of a split or merge is only in the range of the event, which is hidden from other readers. */
     @Override
     public void ended(Job job) {
         boolean cancelled = job.step() == Job.Step.CANCELLED;
@@ -295,6 +295,8 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
                 .about(String.valueOf(job.child() == 0 ? job.shard() : job.child()), "job " + job.number())
                 .warningIf(
                         cancelled || job.kind() == Job.Kind.REFILL || job.rule().equals(Rule.REPLACE.label()));
+        byte[] key = job.key();
+        draft = key == null ? draft : draft.of(KeyRange.prefix(key));
         String reason = job.reason().isEmpty() ? "" : ": " + job.reason();
         (job.user().isEmpty() ? draft : draft.by(job.user()))
                 .record("The job to " + job.describe()

@@ -195,6 +195,7 @@ public final class Journal implements AutoCloseable {
     private void run() {
         for (Node started = node; started != null && !thread.isStopping(); ) {
             events.settle();
+            repositories.recordLastingFailures();
             if (started.inCluster) {
                 lookAround(started.served);
             }

@@ -8,7 +8,6 @@ import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.BackupProgress;
 import dev.varve.protocol.RepositoryStatus;
 import dev.varve.protocol.RepositoryStatus.Drill;
-import dev.varve.protocol.RepositoryStatus.Failure;
 import dev.varve.protocol.RepositoryStatus.Place;
 import dev.varve.service.ServiceException;
 import java.time.Instant;
@@ -18,6 +17,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -53,6 +53,7 @@ public final class Repositories implements Part {
     }
 
     private final Events events;
+    private final FailureEvents failures;
     private final Runnable changed;
 
     /** Oldest first. Written under this. */
@@ -67,6 +68,7 @@ public final class Repositories implements Part {
     /** @param changed called after a report or a drop has changed the {@link #essence} */
     Repositories(Events events, Runnable changed) {
         this.events = events;
+        this.failures = new FailureEvents(events);
         this.changed = changed;
     }
 
@@ -125,6 +127,12 @@ public final class Repositories implements Part {
             recordChanges(user, old, entry.status);
             changed.run();
         }
+        recordLastingFailures();
+    }
+
+    /** Called now and then, since an archiver that has failed may never report again. */
+    synchronized void recordLastingFailures() {
+        failures.look(entries.stream().collect(Collectors.toMap(Entry::status, Entry::owner, (one, _) -> one)));
     }
 
     /**
@@ -254,24 +262,7 @@ public final class Repositories implements Part {
                     .about(name, backups.isEmpty() ? null : backups.getLast().name())
                     .record("A backup was made" + where + ".");
         }
-        for (Failure failure : now.failures()) {
-            Failure known = StatusMerge.failure(old, failure.task());
-            boolean failed = known != null && known.ended() == null;
-            String task = "The " + failure.task() + where;
-            if (failure.ended() == null && !failed) {
-                events.draft("backup", "failed")
-                        .at(failure.time())
-                        .by(user)
-                        .about(name, failure.message())
-                        .warningIf(true)
-                        .record(task + " failed: " + failure.message());
-            } else if (failure.ended() != null && failed) {
-                events.draft("backup", "recovered")
-                        .by(user)
-                        .about(name, "the " + failure.task() + " had failed since " + failure.time())
-                        .record(task + " works again.");
-            }
-        }
+        failures.changed(user, old, now);
         Drill drill = now.drill();
         if (drill != null && !drill.equals(old.drill())) {
             String error = drill.error();

@@ -7,6 +7,7 @@ import dev.varve.commands.Sender;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.MergePlan;
 import dev.varve.protocol.Event;
+import dev.varve.protocol.ShownKey;
 import dev.varve.redis.Database;
 import dev.varve.replication.members.NodeObserver.Predecessor;
 import dev.varve.service.AuditLog;
@@ -35,7 +36,7 @@ class EventsTest {
     }
 
     @Test
-    void theEndOfAJobOfShardsIsAnEventWithoutKeys() {
+    void theEndOfAJobOfShardsIsAnEventWithItsKeyOnlyInTheRange() {
         byte[] key = "secret".getBytes(UTF_8);
         a.ended(new Job(1, 1, Job.Kind.SPLIT, Job.Step.DONE, 1, 2, key, List.of(), null, null, "ann", 1, 2, ""));
         now = now.plusSeconds(1);
@@ -68,6 +69,8 @@ class EventsTest {
                         "merge null false: The job to merge the shards 2 and 4 into shard 5 (by the balancer's rule 'merge':"
                                 + " both are small) is done.",
                         "cancel null true: The job to move shard 1 from c to d was cancelled, because why.");
+        Event.Range boundary = new Event.Range(ShownKey.of("secret"), ShownKey.of("secreu"));
+        assertThat(series(a, "shard").events()).map(Event::range).containsExactly(boundary, null, boundary);
     }
 
     @Test

@@ -18,6 +18,8 @@ import java.util.List;
 import java.util.Random;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class RepositoriesTest {
 
@@ -102,6 +104,50 @@ class RepositoriesTest {
         assertThat(events.series().get(Event.KINDS.indexOf("backup")).events())
                 .extracting(Event::action)
                 .containsExactly("recovered", "failed", "made", "made");
+    }
+
+    private static RepositoryStatus archive(@Nullable Instant failingSince) {
+        return new RepositoryStatus(
+                place("db1", "/backups", 1),
+                BackupProgress.NONE,
+                null,
+                failingSince == null ? List.of() : List.of(new Failure("archive", failingSince, "No leader.", null)),
+                failingSince == null ? List.of("archive") : List.of(),
+                null);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, -3600, 3600})
+    void onlyAFailureOfTheArchiveThatLastsIsAnEventWhateverTheClockOfTheCommandSays(int secondsAhead) {
+        for (int seconds : List.of(1, 59, 59)) {
+            a.report("u", archive(now.plusSeconds(secondsAhead)));
+            now = now.plusSeconds(seconds);
+            a.recordLastingFailures();
+            a.report("u", archive(null));
+        }
+        assertThat(events.series("backup").events()).isEmpty();
+
+        a.report("u", archive(now.plusSeconds(secondsAhead)));
+        for (int minute = 0; minute < 2; minute++) {
+            now = now.plusSeconds(60);
+            a.recordLastingFailures();
+            assertThat(events.series("backup").events()).map(Event::action).containsExactly("failed");
+        }
+        a.report("u", archive(null));
+        assertThat(events.series("backup").events()).map(Event::action).containsExactly("recovered", "failed");
+    }
+
+    @Test
+    void aRestartedNodeRecordsTheEndOfAFailureThatHasItsEvent() {
+        a.report("u", archive(now));
+        now = now.plusSeconds(60);
+        a.recordLastingFailures();
+
+        Repositories restarted = new Repositories(events, () -> {});
+        restarted.merge(a.encoded().bytes);
+        restarted.report("u", archive(null));
+
+        assertThat(events.series("backup").events()).map(Event::action).containsExactly("recovered", "failed");
     }
 
     @Test
