@@ -75,7 +75,10 @@ export async function reportBackups(server) {
   const drill = { time: ago(30), durationMillis: 81_000, moment: ago(30.1) };
   const intervalMillis = 1_800_000; // With the usual interval, this one report would be outdated after five minutes.
   await server.call('PUT', '/v1/backup/status', {
-    body: { repository, backup: ago(6), archive: ago(0), verified: ago(30), periods, backups, drill, intervalMillis },
+    body: {
+      repository, backup: ago(6), archive: ago(0), verified: ago(30), periods, backups, drill, intervalMillis,
+      archiver: { version: '0.6.0', level: 9 },
+    },
   });
 }
 

@@ -15,6 +15,7 @@ const repository = (page, name) => page.getByRole('region', { name: `Repository 
 /** Reports a repository whose archive reaches to some minutes ago. */
 const report = (server, location, minutes, more) => server.call('PUT', '/v1/backup/status', { body: {
   repository: { location, host: 'db1' }, backup: ago(300), archive: ago(minutes), verified: ago(200),
+  archiver: { version: '0.6.0', level: 9 },
   intervalMillis: 10_000, periods: [{ from: ago(300), to: ago(minutes) }], ...more,
 } });
 

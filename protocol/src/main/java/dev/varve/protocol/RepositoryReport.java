@@ -14,12 +14,14 @@ public record RepositoryReport(
         RepositoryStatus status, @Nullable Long archivedRevision) {
 
     public String toJson() {
-        return JsonWriter.line(json -> {
-            status.write(json);
-            if (archivedRevision != null) {
-                json.number("archivedRevision", archivedRevision);
-            }
-        });
+        return JsonWriter.line(this::write);
+    }
+
+    void write(JsonWriter json) {
+        status.write(json);
+        if (archivedRevision != null) {
+            json.number("archivedRevision", archivedRevision);
+        }
     }
 
     /**

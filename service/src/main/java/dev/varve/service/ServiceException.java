@@ -93,6 +93,9 @@ public final class ServiceException extends RuntimeException {
 
         /** A request of a backup names no group, but the cluster has shards. */
         SHARDED,
+
+        /** The archiver cannot read the next entry of the log. Its upgraded successor may repeat the request. */
+        OLD_ARCHIVER,
         /** What is read is damaged, here and on the replicas that answered. */
         CORRUPTION,
         /** The read failed for another reason. */

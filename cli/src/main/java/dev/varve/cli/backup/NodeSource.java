@@ -14,6 +14,7 @@ import dev.varve.cli.Usage;
 import dev.varve.client.ClientOptions;
 import dev.varve.client.VarveClient;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.protocol.ArchiverVersion;
 import dev.varve.protocol.BackupHold;
 import dev.varve.protocol.BackupLog;
 import dev.varve.protocol.BackupProgress;
@@ -25,6 +26,7 @@ import dev.varve.protocol.RepositoryStatus;
 import dev.varve.protocol.Routes;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.Checksum;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.RecordType;
@@ -45,6 +47,7 @@ import java.util.Collections;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
@@ -58,6 +61,10 @@ public final class NodeSource implements BackupSource {
 
     /** A download of this size is worth a connection of its own. */
     private static final long LARGE_BYTES = 1 << 20;
+
+    private static final ArchiverVersion VERSION = new ArchiverVersion(
+            Objects.requireNonNullElse(NodeSource.class.getPackage().getImplementationVersion(), "unpackaged"),
+            ClusterLevel.HIGHEST);
 
     private final NodeRequests node;
 
@@ -362,7 +369,8 @@ public final class NodeSource implements BackupSource {
     }
 
     private void put(RepositoryStatus status, @Nullable Long archivedRevision) throws IOException {
-        String json = new RepositoryReport(status, archivedRevision).toJson();
+        RepositoryReport report = new RepositoryReport(status, archivedRevision);
+        String json = label != null && label.interval() != null ? VERSION.toJson(report) : report.toJson();
         brief.send(client -> client.document("PUT", Routes.BACKUP_STATUS, null, json));
     }
 

@@ -250,7 +250,12 @@ public final class ShardClient {
     }
 
     private Result run(RequestTarget target) throws IOException {
-        ShardJob job = follow(ShardJob.parse(send("POST", target)));
+        ShardJob begun = ShardJob.parse(send("POST", target));
+        String note = begun.note();
+        if (begun.isRunning() && begun.kind().equals("merge") && note != null) {
+            console.say("Warning: " + Printable.line(note) + ".");
+        }
+        ShardJob job = follow(begun);
         if (job.step().equals(ShardJob.CANCELLED)) {
             throw new Failure("Job " + job.number() + " was cancelled: "
                     + Printable.line(Objects.requireNonNullElse(job.note(), "no reason is known")) + "." + SEE_LIST);

@@ -208,6 +208,10 @@ class ShardsCommandTest {
         assertThat(shell.err()).contains("Job 7 merges the shards 1 and 2.", "copying shard 1, 1.0 MiB of 4.0 MiB");
         assertThat(shell.out()).isEqualTo("Shard 3 has all keys, on a b c.\n");
         assertThat(changes).containsOnly("POST /v1/shards/merge?shard=1&with=2");
+
+        changeAnswer = merge("copy", null, null).toJson().replace("\"note\":null", "\"note\":\"it stops an archive\"");
+        assertThat(shell.run("shards", "merge", "1", "2")).isZero();
+        assertThat(shell.err()).contains("Warning: it stops an archive.");
     }
 
     @Test

@@ -8,6 +8,7 @@ import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.BackupProgress;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.RepositoryStatus;
+import dev.varve.sharding.jobs.ArchiverLevels.Archiver;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -66,6 +67,23 @@ public final class BackupChecks {
         }
         return overview.repositories().stream()
                 .flatMap(status -> new BackupChecks(status, overview.name(status), now).check().stream())
+                .toList();
+    }
+
+    /**
+     * Names the archivers that are older than this node.
+     *
+     * @param level that of the cluster
+     */
+    static List<Finding> ofArchivers(List<Archiver> old, int level) {
+        return old.stream()
+                .map(archiver -> new Finding(
+                        "outdated-archiver",
+                        archiver.level() < level ? WARNING : NOTE,
+                        null,
+                        "The command " + archiver.tooOldFor(Math.max(level, archiver.level() + 1))
+                                + ". At that level its backups fail, and its archive stops at the first new format, such as a merge.",
+                        "Restart it in the version of the nodes, with the same repository."))
                 .toList();
     }
 

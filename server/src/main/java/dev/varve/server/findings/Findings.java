@@ -260,6 +260,8 @@ public final class Findings {
         found.addAll(NodeComparisons.clocks(nodes, asked, now));
         found.addAll(ClusterChecks.unchecked(status, missing));
         found.addAll(BackupChecks.check(progress, now));
+        found.addAll(BackupChecks.ofArchivers(
+                backups.oldArchivers(), served.replica().level()));
         List<QuotaUse> quotas = admin.quotas().uses();
         found.addAll(QuotaChecks.check(quotas, admin.quotas().trouble(), status.node()));
         found.addAll(PrefixChecks.ofQuotas(quotas));

@@ -1,5 +1,6 @@
 package dev.varve.server.http;
 
+import dev.varve.protocol.ArchiverVersion;
 import dev.varve.protocol.BackupHold;
 import dev.varve.protocol.BackupLog;
 import dev.varve.protocol.ErrorCode;
@@ -183,7 +184,7 @@ final class BackupEndpoints {
     }
 
     private static void report(HttpConnection connection, Request request, byte[] body) {
-        backups(connection).report(request.caller(), RepositoryReport.parseBody(body));
+        backups(connection).report(request.caller(), RepositoryReport.parseBody(body), ArchiverVersion.parseBody(body));
         connection.noContent(request);
     }
 

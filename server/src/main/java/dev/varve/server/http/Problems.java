@@ -273,6 +273,9 @@ final class Problems {
             case FILE_NOT_HELD ->
                 new Problem(
                         ErrorCode.FILE_NOT_HELD, sentence(failure), "Use a name from the answer that gave the hold.");
+            case OLD_ARCHIVER ->
+                new Problem(
+                        ErrorCode.NOT_READY, sentence(failure), "Upgrade that command to the version of the server.");
             case SHARDED ->
                 new Problem(
                         ErrorCode.INVALID_ARGUMENT,

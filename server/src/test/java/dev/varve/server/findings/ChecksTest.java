@@ -15,6 +15,7 @@ import dev.varve.protocol.ReplicaComparison;
 import dev.varve.protocol.RepositoryStatus;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
+import dev.varve.sharding.jobs.ArchiverLevels.Archiver;
 import dev.varve.storage.Health;
 import dev.varve.testkit.SimulatedClock;
 import java.io.IOException;
@@ -456,6 +457,13 @@ class ChecksTest {
         assertThat(backups(1, null, 9 * 24)).containsExactly("warning unverified-backup");
         assertThat(checked(new BackupProgress(NOW, null, NOW, List.of(), List.of(), 2, null)))
                 .containsExactly("error damaged-backup");
+    }
+
+    @Test
+    void anOldArchiverIsAWarningFromTheLevelOnThatItCannotRead() {
+        List<Archiver> old = List.of(new Archiver("backup", "10.0.0.1", "db1:/a", "0.4.0", 8));
+        assertThat(found(BackupChecks.ofArchivers(old, 8))).containsExactly("note outdated-archiver");
+        assertThat(found(BackupChecks.ofArchivers(old, 9))).containsExactly("warning outdated-archiver");
     }
 
     @Test

@@ -20,6 +20,7 @@ import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Gap;
 import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.jobs.ArchiverLevels;
 import dev.varve.sharding.jobs.BalancerChange;
 import dev.varve.sharding.jobs.BalancerReport;
 import dev.varve.sharding.jobs.LossPlan;
@@ -109,14 +110,20 @@ public final class ShardControl {
         return job(caller, "shards-split", target, begun);
     }
 
-    /** Merges two neighbours. */
+    /** Merges two neighbours. The note of the answer warns if that stops an archiver. */
     public CompletableFuture<ShardJob> merge(Caller caller, int shard, int other, long deadlineNanos) {
         caller.require(Permission.ADMIN);
-        return job(
+        return audited(
                 caller,
                 "shards-merge",
                 "shards " + shard + " and " + other,
-                shards.admin().merge(shard, other, caller.sender(), deadlineNanos));
+                shards.admin().merge(shard, other, caller.sender(), deadlineNanos),
+                job -> of(job, 0, 0, mergeWarning()));
+    }
+
+    private String mergeWarning() {
+        String cause = ArchiverLevels.stoppedByMerge(shards.host());
+        return cause == null ? "" : "this merge stops a log archive, since " + cause + ". Upgrade that command";
     }
 
     /**

@@ -2,11 +2,13 @@ package dev.varve.service.backup;
 
 import dev.varve.protocol.BackupLog;
 import dev.varve.service.ServiceException;
+import dev.varve.sharding.jobs.ArchiverLevels.Archiver;
 import dev.varve.storage.Store;
 import dev.varve.storage.engine.DurableEntries;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.log.ArchiveRetention;
 import java.io.IOException;
+import org.jspecify.annotations.Nullable;
 
 /** Reads the log for an archive, and tells {@link ArchiveRetention} what the archiver needs next. */
 final class ArchiveLog {
@@ -16,11 +18,13 @@ final class ArchiveLog {
     /**
      * Begins an answer. May fsync the log.
      *
+     * @param archiver null if the version of the client is unknown
      * @param from the last entry that the archive has
      * @param wallMicros a time before which all acknowledged writes have been applied to the store
      * @param named false if the client expects a store with all keys
      */
-    static BackupBody read(Store store, String user, long from, long wallMicros, boolean named) {
+    static BackupBody read(
+            Store store, String user, @Nullable Archiver archiver, long from, long wallMicros, boolean named) {
         StateMachine state = store.state();
         long aheadMicros = state.log().clock().micros() - state.environment().wallMicros();
         try {
@@ -43,7 +47,7 @@ final class ArchiveLog {
             state.log().archives().asked(user, mark, entries.lastIndex());
             BackupLog.Head head = new BackupLog.Head(
                     store.incarnation(), wallMicros, wallMicros + aheadMicros, index, mark.term(), mark.timeMicros());
-            return new LogBody(entries, head, store.revision());
+            return new LogBody(entries, head, store.revision(), archiver);
         } catch (IOException e) {
             throw Failures.of("cannot read the log", e);
         }

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.varve.commands.Consistency;
 import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.ShardRequest;
+import dev.varve.protocol.ArchiverVersion;
 import dev.varve.protocol.BackupHold;
 import dev.varve.protocol.BackupOverview;
 import dev.varve.protocol.BackupProgress;
@@ -25,7 +26,10 @@ import dev.varve.service.ServiceException.Kind;
 import dev.varve.service.admin.Questions;
 import dev.varve.service.journal.Journal;
 import dev.varve.sharding.Shards;
+import dev.varve.sharding.jobs.ArchiverLevels;
+import dev.varve.sharding.jobs.ArchiverLevels.Archiver;
 import dev.varve.sharding.jobs.Archivers;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -52,6 +56,7 @@ public final class BackupService {
 
     private final Journal journal;
     private final Archivers archivers;
+    private final ArchiverLevels levels;
 
     /** When an archiver has last reported to this node; null if none has. */
     private volatile @Nullable Long archivedNanos;
@@ -66,6 +71,7 @@ public final class BackupService {
         this.rate = new BackupRate(environment.ticker());
 
         this.archivers = new Archivers(environment.ticker()::nanos);
+        this.levels = new ArchiverLevels(environment.ticker()::nanos);
         served.addListener(rate);
         ShardHost host = served.shards();
         if (host != null) {
@@ -73,6 +79,7 @@ public final class BackupService {
                     .filter(status -> status.progress().archive() != null)
                     .forEach(status -> archivers.expect(place(status)));
             host.attach(archivers);
+            host.attach(levels);
             host.listen(new NewShards());
         }
     }
@@ -162,7 +169,7 @@ public final class BackupService {
         CompletableFuture<BackupBody> result = new CompletableFuture<>();
         Runnable read = () -> whenCurrent(replica, deadlineNanos, result, () -> {
             requireLeader(replica);
-            return ArchiveLog.read(replica.store(), caller.name(), from, wallMicros, shard != null);
+            return ArchiveLog.read(replica.store(), caller.name(), archiver(caller), from, wallMicros, shard != null);
         });
         ShardLeader leader = raise
                         && replica instanceof ShardReplica group
@@ -181,7 +188,17 @@ public final class BackupService {
     public CompletableFuture<BackupBody> staleLog(Caller caller, @Nullable Integer shard, long from) {
         Replica replica = replica(caller, shard, Kind.ARCHIVE_BEHIND);
         long wallMicros = environment.wallMicros();
-        return onPool(() -> ArchiveLog.read(replica.store(), caller.name(), from, wallMicros, shard != null));
+        return onPool(() ->
+                ArchiveLog.read(replica.store(), caller.name(), archiver(caller), from, wallMicros, shard != null));
+    }
+
+    private @Nullable Archiver archiver(Caller caller) {
+        return levels.newestAt(caller.name(), caller.address());
+    }
+
+    /** Returns the running archivers that cannot read all levels of this version. */
+    public List<Archiver> oldArchivers() {
+        return levels.below(ClusterLevel.HIGHEST);
     }
 
     /** @param ifGone the failure for a shard that no node has any more */
@@ -219,16 +236,34 @@ public final class BackupService {
     }
 
     /** Keeps what a command reports about its repository. */
-    public void report(Caller caller, RepositoryReport report) {
+    public void report(Caller caller, RepositoryReport report, @Nullable ArchiverVersion version) {
         caller.require(Permission.BACKUP);
         journal.repositories().report(caller.name(), report.status());
         Long revision = report.archivedRevision();
-        if (revision != null) {
+        Archiver archiver = sender(caller, report, version);
+        if (archiver != null) {
+            levels.reported(archiver);
+        }
+        if (archiver != null && archiver.level() < served.replica().level()) {
+            archivers.reported(caller.name(), archiver.repository(), Long.MAX_VALUE); // It may never reach a merge.
+        } else if (revision != null) {
             archivers.reported(caller.name(), place(report.status()), revision);
         }
         if (report.status().progress().archive() != null) {
             keepLogsOfFollowers();
         }
+    }
+
+    /** Returns null if a report does not show an archiver. No other command reports an interval. */
+    private @Nullable Archiver sender(Caller caller, RepositoryReport report, @Nullable ArchiverVersion version) {
+        RepositoryStatus status = report.status();
+        if (version != null) {
+            return new Archiver(caller.name(), caller.address(), place(status), version.version(), version.level());
+        }
+        boolean hasRevision = report.archivedRevision() != null;
+        return hasRevision || (status.interval() != null && status.progress().archive() != null)
+                ? levels.unnamed(caller.name(), caller.address(), place(status), hasRevision)
+                : null;
     }
 
     private static String place(RepositoryStatus status) {

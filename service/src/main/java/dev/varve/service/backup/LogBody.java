@@ -1,15 +1,20 @@
 package dev.varve.service.backup;
 
 import dev.varve.protocol.BackupLog;
+import dev.varve.service.ServiceException;
+import dev.varve.sharding.jobs.ArchiverLevels.Archiver;
 import dev.varve.storage.engine.DurableEntries;
+import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.log.LogEntry;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * About 8 MiB of entries. If an entry cannot be read, the answer ends before it. The next request begins there, and
- * gets the error.
+ * gets the error. The same holds for an entry that the archiver is too old for, and would take for damage.
  */
 final class LogBody implements BackupBody {
 
@@ -20,6 +25,7 @@ final class LogBody implements BackupBody {
     private final BackupLog.Writer writer;
     private final long firstIndex;
     private final long revision;
+    private final @Nullable Archiver archiver;
 
     /** The next entry. */
     private long index;
@@ -29,7 +35,8 @@ final class LogBody implements BackupBody {
     private boolean awaitsMemory;
     private boolean ended;
 
-    LogBody(DurableEntries entries, BackupLog.Head head, long revision) {
+    LogBody(DurableEntries entries, BackupLog.Head head, long revision, @Nullable Archiver archiver) {
+        this.archiver = archiver;
         this.entries = entries;
         this.writer = new BackupLog.Writer(head);
         this.firstIndex = head.index() + 1;
@@ -73,6 +80,13 @@ final class LogBody implements BackupBody {
         memoryBytes = bytes > SMALL_BYTES_MAX ? 2L * bytes : 0;
         if (entry == null && memoryBytes > 0) {
             awaitsMemory = true;
+        } else if (entry != null && archiver != null && isTooNew(entry, archiver.level())) {
+            if (index == firstIndex) {
+                throw new ServiceException(
+                        ServiceException.Kind.OLD_ARCHIVER,
+                        archiver.tooOldFor(archiver.level() + 1) + ", and cannot read the next entry of the log");
+            }
+            end();
         } else if (entry != null) {
             writer.add(new BackupLog.Entry(
                     entry.type().code(), entry.term(), entry.timeMicros(), entry.firstRevision(), entry.payload()));
@@ -83,6 +97,20 @@ final class LogBody implements BackupBody {
         } else {
             end();
         }
+    }
+
+    /** Every version can archive the row that raises the level. */
+    private static boolean isTooNew(LogEntry entry, int level) throws IOException {
+        if (level >= ClusterLevel.HIGHEST) {
+            return false;
+        }
+        FrameCursor frame = FrameCursor.trusted(entry.payload());
+        while (frame.next()) {
+            if (ClusterLevel.neededBy(frame) > level && ClusterLevel.setBy(frame) == 0) {
+                return true;
+            }
+        }
+        return false;
     }
 
     private void end() {

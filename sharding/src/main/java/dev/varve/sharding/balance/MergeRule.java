@@ -45,6 +45,16 @@ final class MergeRule {
 
     /** Merges two {@linkplain Draft#isSound sound} neighbours of known sizes, unless one of their nodes cannot. */
     static void merge(Draft draft, Rule rule, Shard one, Shard other, String reason) {
+        String oldArchiver = draft.trends.oldArchiver();
+        if (oldArchiver != null) {
+            draft.obstacle(
+                    rule,
+                    Cause.NOT_READY,
+                    0,
+                    null,
+                    () -> "The balancer merges no shards, since " + oldArchiver + ". Upgrade that command.");
+            return;
+        }
         boolean oneCopies =
                 one.ownBytes() == other.ownBytes() ? one.id() < other.id() : one.ownBytes() > other.ownBytes();
         Shard target = oneCopies ? one : other;

@@ -3,6 +3,7 @@ package dev.varve.sharding.balance;
 import dev.varve.storage.KeyRange;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What the rules {@code keep}, {@code merge} and {@code load} know beside the {@link ClusterPicture}.
@@ -10,13 +11,27 @@ import java.util.Map;
  * @param allowed false below the level of merges, where these rules wait
  * @param quiet the unpinned neighbours that have been small and idle for long enough
  * @param prefixes the kept prefixes that lie in several shards
+ * @param oldArchiver why a merge would stop a log archive; null if it would not
  */
-public record Trends(boolean allowed, List<Pair> quiet, List<SplitPrefix> prefixes, Load load) {
+public record Trends(
+        boolean allowed,
+        List<Pair> quiet,
+        List<SplitPrefix> prefixes,
+        Load load,
+        @Nullable String oldArchiver) {
 
     /** The trends before anything was observed. */
     public static final Trends NONE = new Trends(true, List.of(), List.of(), Load.NONE);
 
     public static final Trends BELOW_LEVEL = new Trends(false, List.of(), List.of(), Load.NONE);
+
+    public Trends(boolean allowed, List<Pair> quiet, List<SplitPrefix> prefixes, Load load) {
+        this(allowed, quiet, prefixes, load, null);
+    }
+
+    public Trends withOldArchiver(@Nullable String why) {
+        return new Trends(allowed, quiet, prefixes, load, why);
+    }
 
     /** Two shards that follow each other. */
     public record Pair(int lower, int upper) {}

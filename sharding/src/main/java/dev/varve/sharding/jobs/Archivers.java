@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 public final class Archivers {
 
     /** An archiver without a report for this long has stopped. A shorter silence may be a restart. */
-    private static final long STOPPED_NANOS = TimeUnit.MINUTES.toNanos(5);
+    static final long STOPPED_NANOS = TimeUnit.MINUTES.toNanos(5);
 
     static final int REPOSITORIES_OF_A_USER = 16;
 

@@ -133,7 +133,7 @@ final class BalancerRun {
     }
 
     private void plan(ClusterPicture cluster, Trends trends, Picture picture) {
-        Plan plan = Balancer.plan(cluster, trends);
+        Plan plan = Balancer.plan(cluster, trends.withOldArchiver(ArchiverLevels.stoppedByMerge(host)));
         publish(cluster, plan);
         Map<Integer, Search> ended = new HashMap<>(searches);
         ended.values().removeIf(search -> !search.key.isDone());

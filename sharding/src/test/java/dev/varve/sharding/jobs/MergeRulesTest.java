@@ -30,6 +30,7 @@ import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 /** From the catalogue and the reports to the steps of the rules {@code merge} and {@code keep}. */
@@ -44,6 +45,7 @@ class MergeRulesTest {
     private final SplitPrefixes prefixes =
             new SplitPrefixes((shard, _) -> outside.computeIfAbsent(shard.id(), _ -> new CompletableFuture<>()));
     private long nanos;
+    private @Nullable String oldArchiver;
 
     /** The shards 1 to 4 begin at "", "q:2", "q:4" and "q:6". The size limit is 256 MiB. */
     MergeRulesTest() {
@@ -73,7 +75,10 @@ class MergeRulesTest {
         observer.add(List.of(new LoadReport(60_000, List.of())), Map.of(), List.of());
         ClusterPicture picture = picture();
         List<Trends.Pair> pairs = TrendWatch.neighbours(scene.catalogue);
-        return Balancer.plan(picture, observer.trends(picture, pairs, prefixes.find(scene.catalogue), Map.of(), nanos));
+        return Balancer.plan(
+                picture,
+                observer.trends(picture, pairs, prefixes.find(scene.catalogue), Map.of(), nanos)
+                        .withOldArchiver(oldArchiver));
     }
 
     private List<Plan.Step> steps(int minutesLater) {
@@ -109,6 +114,17 @@ class MergeRulesTest {
         scene.write(job.cancelled(scene.nowMicros, "why"));
         assertThat(steps(9)).as("both shards rest").isEmpty();
         assertThat(steps(1)).hasSize(1);
+    }
+
+    @Test
+    void noMergeBeginsWhileItWouldStopAnArchiver() {
+        oldArchiver = "an archiver is too old";
+        assertThat(steps(0)).isEmpty();
+        assertThat(steps(30)).isEmpty();
+        assertThat(plan(0).obstacles()).anyMatch(obstacle -> obstacle.text().contains("an archiver is too old"));
+
+        oldArchiver = null;
+        assertThat(steps(0)).hasSize(1);
     }
 
     @Test

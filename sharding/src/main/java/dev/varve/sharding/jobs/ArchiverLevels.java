@@ -1,0 +1,102 @@
+package dev.varve.sharding.jobs;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.ShardReplica;
+import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.storage.format.ClusterLevel;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** Which level each running archiver can read. Archivers report to every node. Thread-safe. */
+public final class ArchiverLevels {
+
+    /**
+     * A running {@code varve backup run}.
+     *
+     * @param address that of its machine, as this node sees it
+     * @param level the highest level that it can read
+     */
+    public record Archiver(String user, String address, String repository, String version, int level) {
+
+        /** Returns a clause that says that it cannot read a level. */
+        public String tooOldFor(int needed) {
+            return "'varve backup run' for " + repository + " has version " + version + ", which is too old for level "
+                    + needed;
+        }
+    }
+
+    private record Report(Archiver archiver, long nanos) {}
+
+    private final LongSupplier nanos;
+
+    /** The last report on each repository, oldest first. */
+    @GuardedBy("this")
+    private final List<Report> reports = new ArrayList<>();
+
+    public ArchiverLevels(LongSupplier nanos) {
+        this.nanos = nanos;
+    }
+
+    /** Returns why a merge would stop an archiver that a node knows, as a clause; null if it would stop none. */
+    public static @Nullable String stoppedByMerge(ShardHost host) {
+        ArchiverLevels levels = host.attached(ArchiverLevels.class);
+        ShardReplica root = host.replica(Descriptor.ROOT);
+        int level = Math.max(Catalogue.MERGE_LEVEL, root == null ? 0 : root.level());
+        List<Archiver> old = levels == null ? List.of() : levels.below(level);
+        return old.isEmpty() ? null : old.getFirst().tooOldFor(level);
+    }
+
+    public synchronized void reported(Archiver archiver) {
+        forgetStopped();
+        reports.removeIf(each -> each.archiver.repository.equals(archiver.repository));
+        List<Report> own = reports.stream()
+                .filter(each -> each.archiver.user.equals(archiver.user))
+                .toList();
+        if (own.size() >= Archivers.REPOSITORIES_OF_A_USER) {
+            reports.remove(own.getFirst());
+        }
+        reports.add(new Report(archiver, nanos.getAsLong()));
+    }
+
+    /**
+     * Returns the archiver behind a report that names no version. Version 0.4.0 never reports an archived revision.
+     * Version 0.5.0 leaves it out only while its archive has a gap.
+     */
+    public Archiver unnamed(String user, String address, String repository, boolean hasRevision) {
+        Archiver newer = new Archiver(user, address, repository, "0.5.0", ClusterLevel.VERSION_0_5);
+        return hasRevision || running().contains(newer)
+                ? newer
+                : new Archiver(user, address, repository, "0.4.0", ClusterLevel.MORE_REDIS);
+    }
+
+    /** Returns the archivers that cannot read a level, by their repositories. */
+    public List<Archiver> below(int level) {
+        return running().stream()
+                .filter(each -> each.level < level)
+                .sorted(Comparator.comparing(Archiver::repository))
+                .toList();
+    }
+
+    /** Returns the newest archiver of a user on a machine, or null. A request for the log names no repository. */
+    public @Nullable Archiver newestAt(String user, String address) {
+        return running().stream()
+                .filter(each -> each.user.equals(user) && each.address.equals(address))
+                .max(Comparator.comparingInt(Archiver::level))
+                .orElse(null);
+    }
+
+    private synchronized List<Archiver> running() {
+        forgetStopped();
+        return reports.stream().map(Report::archiver).toList();
+    }
+
+    private synchronized void forgetStopped() {
+        long now = nanos.getAsLong();
+        reports.removeIf(each -> now - each.nanos >= Archivers.STOPPED_NANOS);
+    }
+}
