@@ -1,6 +1,7 @@
 package dev.varve.replication.levels;
 
 import dev.varve.commands.sharing.Tenant;
+import dev.varve.replication.members.AbsentMembers;
 import dev.varve.replication.members.JoinAdmission;
 import dev.varve.replication.members.KnownMembers;
 import dev.varve.replication.members.PeerStatusTable.PeerStatus;
@@ -14,6 +15,7 @@ import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.format.ClusterLevel;
+import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -111,7 +113,11 @@ public final class LevelRaising {
         return new StoreException(
                 Kind.UNSUPPORTED_VERSION,
                 "the request needs level " + wanted + " of the cluster, but " + nodes
-                        + " cannot read it, or did not answer; nothing was written. Upgrade all nodes first");
+                        + " cannot read it; nothing was written. Upgrade all nodes first");
+    }
+
+    private static String named(Collection<String> nodes) {
+        return "node '" + String.join("', '", nodes) + "'";
     }
 
     /**
@@ -174,24 +180,33 @@ public final class LevelRaising {
     private void askMembers(int wanted) {
         Set<String> members = new TreeSet<>(known.members().voters());
         members.addAll(known.members().learners());
-        Set<String> unable =
+        Set<String> absent =
                 new TreeSet<>(members.stream().map(MessageIds::node).toList());
-        List<String> others =
-                unable.stream().filter(node -> !node.equals(peers.node())).toList();
-        if (highest >= wanted) {
-            unable.remove(peers.node());
+        Set<String> old = new TreeSet<>();
+        if (absent.remove(peers.node()) && highest < wanted) {
+            old.add(peers.node());
         }
-        peers.all(others, 0, STATUS, Empty.EMPTY, peers.in(LevelRequests.ASK_MILLIS))
+        peers.all(List.copyOf(absent), 0, STATUS, Empty.EMPTY, peers.in(LevelRequests.ASK_MILLIS))
                 .values()
                 .forEach((node, status) -> {
-                    if (members.contains(status.member()) && status.level() >= wanted) {
-                        unable.remove(node);
-                    } else if (status.limitsLevel() && status.level() < wanted) {
+                    if (status.level() < wanted && status.limitsLevel()) {
                         throw forbidden(wanted, "node '" + node + "'", status.level());
+                    } else if (status.level() < wanted) {
+                        old.add(node);
+                        absent.remove(node);
+                    } else if (members.contains(status.member())) { // A node with a new disk is another member.
+                        absent.remove(node);
                     }
                 });
-        if (!unable.isEmpty()) {
-            throw refusal(wanted, "node '" + String.join("', '", unable) + "'");
+        if (!absent.isEmpty()) {
+            throw new StoreException(
+                    Kind.UNSUPPORTED_VERSION,
+                    "the request needs level " + wanted + " of the cluster, but "
+                            + (old.isEmpty() ? "" : named(old) + " cannot read it, and ") + named(absent)
+                            + " did not answer as a member; nothing was written. "
+                            + (old.isEmpty() ? "" : "Upgrade all nodes first. ") + AbsentMembers.remedy(absent));
+        } else if (!old.isEmpty()) {
+            throw refusal(wanted, named(old));
         }
     }
 }

@@ -101,7 +101,7 @@ public final class LevelRequests {
 
     private static StoreException unanswered(int wanted, String leader, StoreException why) {
         return why.outcomeUnknown()
-                ? LevelRaising.refusal(wanted, "node '" + leader + "' (" + why.getMessage() + ")")
+                ? LevelRaising.refusal(wanted, "node '" + leader + "' (" + why.getMessage() + ") did not answer, or")
                 : why;
     }
 

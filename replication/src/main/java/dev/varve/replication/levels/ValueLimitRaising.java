@@ -4,6 +4,7 @@ import dev.varve.commands.operations.NodeLimits;
 import dev.varve.commands.operations.ValueLimitRow;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.sharing.Tenant;
+import dev.varve.replication.members.AbsentMembers;
 import dev.varve.replication.members.JoinAdmission;
 import dev.varve.replication.members.KnownMembers;
 import dev.varve.replication.members.MemberRegister;
@@ -119,7 +120,8 @@ public final class ValueLimitRaising {
         if (!answers.failures().isEmpty()) {
             throw new StoreException(
                     Kind.OVERLOADED,
-                    "node '" + String.join("', '", answers.failures().keySet()) + "' must agree, but did not answer");
+                    "node '" + String.join("', '", answers.failures().keySet()) + "' must agree, but did not answer. "
+                            + AbsentMembers.remedy(answers.failures().keySet()));
         }
         return Collections.min(answers.values().values());
     }

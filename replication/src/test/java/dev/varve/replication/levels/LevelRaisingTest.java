@@ -112,6 +112,18 @@ class LevelRaisingTest {
     }
 
     @Test
+    void aDeadMemberIsToBeStartedOrRemovedAndOnlyAnOldOneUpgraded() throws Exception {
+        reads(voter, WANTED);
+        learner.close();
+        assertThat(require(raising, WANTED))
+                .hasMessageContainingAll("node 'c' did not answer", "Start node 'c', or remove it")
+                .hasMessageNotContaining("Upgrade");
+        reads(voter, WANTED - 1);
+        assertThat(require(raising, WANTED))
+                .hasMessageContainingAll("node 'b' cannot read it", "Upgrade", "Start node 'c'");
+    }
+
+    @Test
     void aNodeThatIsTooOldIsToldWhichVersionItNeeds() {
         assertThat(JoinAdmission.tooOld("d", 0, 1))
                 .contains("node 'd' needs a newer Varve", "this one has level 1", "run version " + ClusterView.BUILD);

@@ -4,6 +4,7 @@ import static java.util.Comparator.comparingDouble;
 import static java.util.Comparator.comparingInt;
 import static java.util.Comparator.comparingLong;
 
+import dev.varve.replication.members.AbsentMembers;
 import dev.varve.sharding.balance.ClusterPicture.Shard;
 import dev.varve.sharding.balance.Plan.Cause;
 import java.util.ArrayList;
@@ -56,6 +57,16 @@ public final class Balancer {
         return new Balancer(picture, trends).plan();
     }
 
+    private String levelRemedy() {
+        List<String> silent = draft.hosts.stream()
+                .filter(host -> !host.answers)
+                .map(host -> host.name)
+                .toList();
+        return silent.isEmpty()
+                ? "When all nodes are upgraded, restart one with --min-level 9."
+                : AbsentMembers.remedy(silent) + ": --min-level 9 takes effect only when all members answer.";
+    }
+
     private Plan plan() {
         if (!draft.trends.allowed()) {
             draft.obstacle(
@@ -64,8 +75,7 @@ public final class Balancer {
                     0,
                     null,
                     () -> "The balancer merges no shards and ignores their load, since the cluster is below level 9."
-                            + " When all nodes are upgraded, restart one with --min-level 9. Versions before 0.5.0"
-                            + " then cannot open the data.");
+                            + " " + levelRemedy() + " Versions before 0.5.0 then cannot open the data.");
         }
         RootVotes.plan(draft);
         Set<Integer> inTheWay = Places.inTheWay(draft);
@@ -251,7 +261,7 @@ public final class Balancer {
     private String whyUnmerged() {
         return draft.trends.allowed()
                 ? ". The balancer merges unpinned ones after three rests, and 'varve shards merge' does so at once. "
-                : ", and the balancer merges them only after --min-level 9. ";
+                : ", and the balancer merges them only from level 9 on. ";
     }
 
     private void cannotSplit(Cause cause, Shard shard, @Nullable Host host, String why) {

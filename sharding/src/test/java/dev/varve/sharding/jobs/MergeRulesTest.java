@@ -136,6 +136,17 @@ class MergeRulesTest {
     }
 
     @Test
+    void aSilentMemberIsNamedAsWhatHoldsTheLevelBack() {
+        scene.silent.add("c");
+        assertThat(Balancer.plan(picture(), Trends.BELOW_LEVEL)
+                        .obstacles()
+                        .getFirst()
+                        .text())
+                .contains("Start node 'c', or remove it")
+                .doesNotContain("upgraded", "restart one");
+    }
+
+    @Test
     void belowTheLevelTheReportHasOnlyNamesThatOldNodesKnow() {
         List<Plan.Obstacle> obstacles =
                 Balancer.plan(picture(), Trends.BELOW_LEVEL).obstacles();
