@@ -10,6 +10,9 @@ export class Scene {
   /** The changes that the page has sent, such as `POST split?shard=2`. */
   changes = [];
 
+  /** What doctor finds. */
+  findings = [];
+
   /** Shard 1 is on n1 to n3, shard 2 on n2 to n4, and so on. The first of them leads. */
   constructor(nodeCount, boundaries) {
     const ids = Array.from({ length: nodeCount }, (_, i) => `n${i + 1}`);
@@ -68,6 +71,8 @@ export class Scene {
       this.changes.push(`${method} ${/v1\/shards\/(.*)&timeout=/.exec(route.request().url())[1]}`);
       return route.fulfill({ json: { number: 99 } });
     });
+    await page.route(/admin\/findings/, (route) =>
+      route.fulfill({ json: { findings: this.findings, nodes: [], missing: [] } }));
     await page.route(/admin\/top/, (route) =>
       route.fulfill({ json: { missing: [], nodes: [{ node: 'n1', windows: [this.window] }] } }));
     await page.evaluate((address) => (location.hash = address), view);

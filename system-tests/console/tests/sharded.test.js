@@ -105,7 +105,7 @@ async function replaceLostReplicas(server, page, lost, spare) {
   await go(page, 'Overview');
   await page.locator('.health').getByText(lost.id).waitFor();
   await page.getByRole('link', { name: 'Show the shards' }).click();
-  const trouble = problem(page, `lost a replica, because ${lost.id} does not answer.`);
+  const trouble = problem(page, `a replica on ${lost.id}, which is away.`);
   await trouble.getByText('The balancer is paused').waitFor();
   // The balancer would avoid the spare node for shard 2, because that move was cancelled.
   await confirm(await openDialog(page, `Move shard 2: from ${lost.id}`, trouble), 'Move');

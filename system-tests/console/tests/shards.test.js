@@ -78,7 +78,7 @@ test('Shards lists 480 shards on 30 nodes in parts, and offers no change without
   scene.silence('n7');
   const secret = await server.addUser('max', [{ monitor: true }]);
   const page = await scene.show(await open('#/users', { secret }));
-  await says(page, '48 shards have lost a replica, because n7 does not answer.');
+  await says(page, '48 shards have a replica on n7, which is away.');
   assert.equal(await rows(page).count(), 50);
 
   await page.getByRole('link', { name: '451–480' }).click();
@@ -92,7 +92,7 @@ test('Shards names lost replicas and missing leaders, and proposes a node in the
   scene.silence('n2');
   scene.status.nodes[5].roomBytes = 0;
   const page = await scene.show(await open('#/users'));
-  await says(page, 'Shards 1 and 2 have lost a replica, because n2 does not answer.');
+  await says(page, 'Shards 1 and 2 have a replica on n2, which is away.');
   await problems(page).getByText(/One more failure can stop a shard.*The balancer does that in 7\smin/).waitFor();
 
   scene.status.balancer.obstacles.push({ cause: 'no-target', node: 'n2', text: "No node fits. Run 'varve <b>'." });
@@ -112,10 +112,31 @@ test('Shards names lost replicas and missing leaders, and proposes a node in the
   scene.silence('n1');
   Object.assign(scene.status.shards[2].replicas[2], { state: 'failed', trouble: 'the disk has failed' });
   await says(page, 'Shard 1 has no leader, so its keys are unavailable. And 3 more problems.');
-  await problems(page).getByText('Bring back n1 and n2.').waitFor();
+  await problems(page).getByText('varve doctor names the remedy.').waitFor();
   await problems(page).getByText('Shard 3 has lost its replica on n5: the disk has failed.').waitFor();
-  assert.deepEqual(await tiles(rows(page).first()), ['n1 is lost', 'n2 is lost', 'n3 waits for a leader']);
+  assert.deepEqual(await tiles(rows(page).first()), ['n1 is away', 'n2 is away', 'n3 waits for a leader']);
   assert.equal(await problems(page).getByRole('button', { name: 'Move shard 1' }).count(), 0);
+});
+
+test('Shards names a range without a shard, gives the remedies of doctor, and sums all files', async ({ open }) => {
+  const scene = new Scene(3, ['<b>m']);
+  const { status } = scene;
+  status.retired = [{ ...status.shards.pop(), mergedInto: 3, note: null }];
+  status.gaps = [{ start: { key: '<b>m' }, end: null }];
+  status.shards[0].leader = null;
+  scene.findings = [['shard-gap', "Run 'varve shards recover --all'."], ['shard-no-leader', "Run 'varve restore'."]]
+    .map(([id, remedy]) => ({ id, severity: 'error', node: null, message: 'Broken.', remedy }));
+  const page = await scene.show(await open('#/users'));
+
+  await says(page, 'A range has no shard, so its keys are unavailable: from <b>m. And 1 more problem.');
+  await eventually(async () => assert.deepEqual(await problems(page).locator('.muted code').allInnerTexts(),
+    ['varve shards recover --all', 'varve restore']));
+  await page.getByText(/^9.0\sGiB$/).waitFor();
+  await assertAccessible(page);
+
+  status.shards = [];
+  status.gaps[0].start = null;
+  await says(page, 'A range has no shard, so its keys are unavailable: all keys.');
 });
 
 test('Shards promises no repair that cannot happen', async ({ open }) => {
@@ -145,7 +166,7 @@ test('Shards promises no repair that cannot happen', async ({ open }) => {
     [await remedies(5, ['n3', 'n4']), /more than a third/],
     [await remedies(12, ['n3', 'n4', 'n5']), /too few voters of the root/],
     [await remedies(9, ['n3'], ({ nodes }) => nodes.forEach((node) => (node.roomBytes = 2 ** 34))), /enough room/],
-    [await remedies(9, [], wipe), /run without their data/],
+    [await remedies(9, [], wipe), /only when the shard and the root have leaders/],
   ]) {
     assert.match(found, expected);
     assert.doesNotMatch(found, /The balancer does that|by itself/);

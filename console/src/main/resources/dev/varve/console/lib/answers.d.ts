@@ -254,6 +254,7 @@ export interface Shards {
   replicas: number;
   shards: Shard[];
   retired?: RetiredShard[];
+  gaps?: Pick<Shard, 'start' | 'end'>[];
   kept: KeyBound[];
   jobs: Job[];
   nodes: ShardNode[];

@@ -9,8 +9,8 @@ import { Actions } from './shards/actions.js';
 import { Stalls, jobsCard } from './shards/jobs.js';
 import { ShardLoad } from './shards/load.js';
 import { mapCard, nodesCard, perSecond, retiredCard } from './shards/map.js';
-import { troubles } from './shards/troubles.js';
-/** @import { Reports, Shards, Top } from '../lib/answers.js' */
+import { hasOutage, troubles } from './shards/troubles.js';
+/** @import { Finding, Reports, Shards, Top } from '../lib/answers.js' */
 /** @import { Trouble } from './shards/troubles.js' */
 
 export const right = 'monitor';
@@ -33,9 +33,10 @@ const troublesCard = (found) => card('Problems', null, h('ul', { class: 'trouble
 found.length > TROUBLES_MAX && h('small', null, `${count(found.length - TROUBLES_MAX)} more are not listed.`));
 
 /** @param {Actions} actions */
-const summary = ({ status: { shards, replicas, balancer }, load }) => h('div', { class: 'card', key: 'summary' },
+const summary = ({ status: { shards, retired = [], replicas, balancer }, load }) => h('div',
+  { class: 'card', key: 'summary' },
   facts([['Shards', count(shards.length)], ['Replicas of each', count(replicas)],
-    ['Files of all', size(shards.reduce((sum, shard) => sum + shard.sizeBytes, 0))],
+    ['Files of all', size([...shards, ...retired].reduce((sum, shard) => sum + shard.sizeBytes, 0))],
     !!balancer && ['Split above', size(balancer.splitBytes)], ['Requests', perSecond(load.total)],
     load.total > 0 && ['Across shards', percent(Math.min(1, load.spanning / load.total))]]));
 
@@ -48,6 +49,8 @@ export function show(view) {
   let status;
   /** @type {Reports<Top>} */
   let busy = { nodes: [], missing: [] };
+  /** @type {Finding[]} */
+  let findings = [];
   let changed = 0;
 
   function draw() {
@@ -57,12 +60,12 @@ export function show(view) {
       refresh();
     });
     render(jobs, status.jobs.length > 0 && jobsCard(view, actions));
-    if (status.shards.length === 0) {
+    if (status.shards.length === 0 && !status.gaps?.length) {
       render(top, status.jobs.length === 0 && empty('There are no shards, so each node holds all data. A cluster ',
         'divides its keys among its nodes after ', h('code', null, 'varve shards enable'), '.'));
       return;
     }
-    const found = troubles(actions, stalls);
+    const found = troubles(actions, stalls, hasOutage(status) ? findings : []);
     const [style, sentence] = verdict(status, found);
     const answering = status.nodes.filter((node) => node.answers).map((node) => node.id);
     render(view.tools, status.balancer && [
@@ -76,14 +79,20 @@ export function show(view) {
 
   const refresh = view.poll(async () => {
     const first = !status?.shards.length;
+    const hadOutage = !!status && hasOutage(status);
     status = /** @type {Shards} */ (await view.get('v1/shards'));
     stalls.observe(status.jobs);
     draw();
     if (first) measure();
+    if (hasOutage(status) !== hadOutage) diagnose();
   }, () => (Date.now() - changed < 6000 || status?.jobs.some(isRunning) ? 1000 : 4000));
   const measure = view.poll(async () => {
     if (!status?.shards.length) return;
     busy = await view.get('v1/admin/top', { nodes: 'all' });
+    draw();
+  }, 5000);
+  const diagnose = view.poll(async () => {
+    findings = status && hasOutage(status) ? (await view.get('v1/admin/findings', { nodes: 'all' })).findings : [];
     draw();
   }, 5000);
   view.onchange = draw;

@@ -16,13 +16,13 @@ const LEVEL_NAMES_MAX = 8;
 /** The sign and the class of each tile, by its meaning. */
 const TILES = {
   leads: ['L', 'leads'], follows: ['', 'good'], 'catches up': ['+', 'warn'], 'waits for a leader': ['?', 'warn'],
-  leaves: ['−', ''], 'is lost': ['!', 'bad'],
+  leaves: ['−', ''], 'is away': ['×', 'bad'], 'is lost': ['!', 'bad'],
 };
 
 /** @param {Shard} shard @param {Replica} replica @returns {keyof TILES} */
 function meaning({ leader }, replica) {
   const { state } = replica;
-  if (isLost(replica)) return 'is lost';
+  if (isLost(replica)) return state === 'silent' ? 'is away' : 'is lost';
   if (state === 'leaving') return 'leaves';
   if (!leader && (state === 'follower' || state === 'behind')) return 'waits for a leader';
   return state === 'leader' ? 'leads' : state === 'follower' ? 'follows' : 'catches up';
@@ -42,8 +42,8 @@ function tile(shard, node) {
 const legend = () => h('div', 'legend', Object.entries(TILES).map(([words, [sign, style]]) =>
   h('span', null, h('span', { class: `tile ${style}`, 'aria-hidden': true }, sign), ' ', words)));
 
-/** @param {Shard} shard */
-const keys = ({ start, end }) => (start || end
+/** @param {Pick<Shard, 'start' | 'end'>} range */
+export const keys = ({ start, end }) => (start || end
   ? [start && ['from ', keyBound(start), end && ' to '], end && ['below ', keyBound(end)]] : 'all keys');
 
 const pin = () =>
@@ -92,13 +92,16 @@ export function mapCard(view, actions) {
       h('p', 'row', kept.map((prefix) => keyBound(prefix, 'prefix')))));
 }
 
+/** @param {Replica} replica */
+const absence = (replica) => (replica.state === 'silent' ? ' (away)' : isLost(replica) ? ' (lost)' : '');
+
 /** @param {RetiredShard[]} retired */
 export const retiredCard = (retired) => card('Retired shards', null,
   h('p', 'muted', 'These shards were merged, and have no keys. They count as replicas until the cluster deletes them.'),
   h('div', 'map', table('Retired shards', [
     ['Shard', (shard) => [h('b', null, shard.id), ` was merged into shard ${shard.mergedInto}`,
       shard.note && h('p', 'muted', `It stays: ${shard.note}.`)], 'name'],
-    ['Nodes', (shard) => shard.replicas.map((each) => each.node + (isLost(each) ? ' (lost)' : '')).join(', '), 'wide'],
+    ['Nodes', (shard) => shard.replicas.map((each) => each.node + absence(each)).join(', '), 'wide'],
     ['Files', (shard) => size(shard.sizeBytes), 'num'],
   ], retired.slice(0, PAGE_SHARDS), (shard) => String(shard.id))),
   retired.length > PAGE_SHARDS && h('small', null, `${count(retired.length - PAGE_SHARDS)} more are not listed.`));

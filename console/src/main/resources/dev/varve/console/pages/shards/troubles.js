@@ -1,14 +1,13 @@
 // What is wrong with the shards, each with its remedy and the buttons for it.
 import { h } from '../../lib/dom.js';
-import { duration, listed, percent } from '../../lib/format.js';
+import { duration, percent } from '../../lib/format.js';
 import { withCommands } from '../../lib/nodes.js';
-import {
-  isCancellable, isLost, isRunning, jobOf, leaderless, members, shardsHave, spareReplicas,
-} from '../../lib/shards.js';
+import { isCancellable, isRunning, jobOf, leaderless, members, shardsHave, spareReplicas } from '../../lib/shards.js';
 import { href } from '../../lib/view.js';
 import { targets } from './actions.js';
 import { purpose } from './jobs.js';
-/** @import { Job, Shard, ShardNode, Shards } from '../../lib/answers.js' */
+import { keys } from './map.js';
+/** @import { Finding, Job, Shard, ShardNode, Shards } from '../../lib/answers.js' */
 /** @import { Actions } from './actions.js' */
 /** @import { Stalls } from './jobs.js' */
 
@@ -32,25 +31,34 @@ const hasJob = (shard, { jobs }) => !!jobOf(shard, jobs);
 /** The balancer leaves this part of a disk free. */
 const FREE_SHARE = 0.2;
 
-/** The members whose nodes run without the data. @param {Shard} shard @param {Shards} status */
-const emptied = (shard, status) => members(shard, status.jobs)
-  .filter(({ state }) => state === 'missing' || (state === 'fetching' && isRefilled(shard, status)));
+/** Whether `outages` needs the findings. @param {Shards} status */
+export const hasOutage = ({ shards, retired = [], gaps = [] }) =>
+  gaps.length > 0 || [...shards, ...retired].some((shard) => !shard.leader);
 
-/** @param {Shards} status @returns {Trouble[]} */
-function withoutLeader(status) {
-  const { shards, jobs } = status;
-  const stopped = shards.filter((shard) => !shard.leader);
-  const down = stopped.flatMap((shard) => members(shard, jobs))
-    .filter((replica) => isLost(replica) && replica.state !== 'missing');
-  const nodes = [...new Set(down.map(({ node }) => node))].sort();
-  const help = [h('code', null, 'varve help shards recover'), '.'];
-  const remedy = stopped.some((shard) =>
-    !isNew(shard, status) && 2 * emptied(shard, status).length >= members(shard, jobs).length)
-    ? ['Too many nodes run without their data, so no leader can be elected. See ', help]
-    : nodes.length ? [`A leader needs most replicas of its shard. Bring back ${listed(nodes)}. If the replicas `,
-      'are lost for good, see ', help]
-      : 'An election takes some seconds. If this lasts, check the network between the nodes.';
-  return stopped.length ? [{ key: 'leader', tone: 'bad', message: leaderless(shards), remedy }] : [];
+/** @param {Finding[]} found @returns {Child} */
+function remedies(found) {
+  if (found.length === 0) return withCommands("If this lasts, 'varve doctor' names the remedy.");
+  return found.map(({ message, remedy }, i) =>
+    [i > 0 && h('br', null), found.length > 1 && `${message} `, withCommands(remedy)]);
+}
+
+/**
+ * A wrong remedy for these troubles can lose keys. So the page has none of its own, and shows those of doctor.
+ * @param {Shards} status @param {Finding[]} findings @returns {Trouble[]}
+ */
+function outages({ shards, gaps = [] }, findings) {
+  const found = (/** @type {string} */ id) => findings.filter((each) => each.id === id && each.severity !== 'note');
+  const ofGaps = found('shard-gap').length === gaps.length ? found('shard-gap') : [];
+  /** @type {Trouble[]} */
+  const all = gaps.map((gap, i) => ({ key: `gap ${i}`, tone: 'bad', remedy: remedies(ofGaps.slice(i, i + 1)),
+    message: `A range has no shard, so its keys are unavailable: ${h('span', null, keys(gap)).textContent}.` }));
+  if (leaderless(shards)) {
+    all.push({ key: 'leader', tone: 'bad', message: leaderless(shards), remedy: remedies(found('shard-no-leader')) });
+  }
+  for (const { message, remedy } of found('shard-retired')) {
+    all.push({ key: message, tone: 'warn', message, remedy: withCommands(remedy) });
+  }
+  return all;
 }
 
 /** @param {ShardNode[]} nodes */
@@ -91,7 +99,7 @@ function silent(node, actions) {
   const movable = placeable.filter((shard) => !hasJob(shard, status));
   const fragile = led.some((shard) => spareReplicas(shard, status.jobs) <= 0);
   return [{ key: `silent ${node.id}`, tone: 'warn',
-    message: `${shardsHave(hit)} lost a replica, because ${node.id} does not answer.`,
+    message: `${shardsHave(hit)} a replica on ${node.id}, which is away.`,
     remedy: [fragile && 'One more failure can stop a shard. ', placeable.length
       ? `Start ${node.id}, or move its replicas to other nodes. ${outlook(node, led, status)}`
       : `Start ${node.id}${led.length ? ', or add a node that can take its replicas' : ''}.`,
@@ -197,11 +205,14 @@ const obstacles = (actions) => (actions.status.balancer?.obstacles ?? [])
         remedy: withCommands(remedy.join(' ')) };
   });
 
-/** The worst is first. @param {Actions} actions @param {Stalls} stalls @returns {Trouble[]} */
-export function troubles(actions, stalls) {
+/**
+ * The worst is first.
+ * @param {Actions} actions @param {Stalls} stalls @param {Finding[]} findings @returns {Trouble[]}
+ */
+export function troubles(actions, stalls, findings = []) {
   const { status } = actions;
   return [
-    ...withoutLeader(status),
+    ...outages(status, findings),
     ...status.nodes.flatMap((node) => silent(node, actions)),
     ...status.shards.flatMap((shard) => broken(shard, actions)),
     ...scarce(actions),
