@@ -151,6 +151,14 @@ groups:
   # A cluster without shards has none of these metrics.
   - name: varve-shards
     rules:
+      - alert: VarveRangeHasNoShard
+        expr: max by (job) (varve_shard_gaps) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} ranges of keys in {{ $labels.job }} have no shard."
+          manual: docs/operations/shard-troubles.md#a-range-has-no-shard
+
       - alert: VarveShardNoLeader
         expr: varve_shard_replicas_without_leader > 0
         for: 1m

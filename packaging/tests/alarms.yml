@@ -171,6 +171,9 @@ tests:
   - name: each alarm of shards fires, but not for elections, short jobs, or nodes that each have their busy shard
     interval: 1m
     input_series:
+      - {series: 'varve_shard_gaps{job="kv", instance="a"}', values: 1x70}
+      - {series: 'varve_shard_gaps{job="kv", instance="b"}', values: 1x70}
+      - {series: 'varve_shard_gaps{job="fine", instance="a"}', values: 0x69 1}
       - {series: 'varve_shard_replicas_without_leader{job="kv", instance="a"}', values: 2x70}
       - {series: 'varve_shard_replicas_without_leader{job="fine", instance="a"}', values: 0x69 1}
       - {series: 'varve_shards_lacking_replicas{job="kv", instance="a"}', values: 3x70}
@@ -204,6 +207,7 @@ tests:
       - expr: count by (alertname) (ALERTS{job="kv", alertstate="firing"})
         eval_time: 70m
         exp_samples:
+          - {labels: '{alertname="VarveRangeHasNoShard"}', value: 1}
           - {labels: '{alertname="VarveShardNoLeader"}', value: 1}
           - {labels: '{alertname="VarveShardLacksReplica"}', value: 1}
           - {labels: '{alertname="VarveShardWriteStalls"}', value: 1}

@@ -81,6 +81,9 @@ public final class FakeServer implements AutoCloseable {
     /** Changes of the cluster that were asked for. */
     public final List<String> changes = new CopyOnWriteArrayList<>();
 
+    /** The problem with which it answers a request for its findings. If empty, it lacks that route. */
+    public volatile String refusesFindings = "";
+
     /** How often it says that it is not ready. */
     public final AtomicInteger unready = new AtomicInteger();
 
@@ -188,6 +191,9 @@ public final class FakeServer implements AutoCloseable {
                         refusesChanges ? 400 : 200,
                         refusesChanges ? problem("invalid-argument") : "{}".getBytes(StandardCharsets.UTF_8));
             }
+            case String path
+            when path.equals("/v1/admin/findings") && !refusesFindings.isEmpty() ->
+                answer(exchange, 503, refusesFindings.getBytes(StandardCharsets.UTF_8));
             case "/readyz" -> {
                 boolean ready = unready.getAndUpdate(count -> Math.max(0, count - 1)) == 0;
                 answer(exchange, ready ? 200 : 503, (ready ? "ready\n" : UNREADY).getBytes(StandardCharsets.UTF_8));

@@ -2,6 +2,7 @@ package dev.varve.protocol;
 
 import java.util.List;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -203,10 +204,20 @@ public record ShardStatus(
             @Nullable Integer next,
             @Nullable Integer retired) {
 
-        /** Names the range without a key, such as "between shard 1 and shard 4". Empty if it has all keys. */
-        public String position() {
+        /**
+         * Returns words such as "the keys from 'm' on (after shard 1)". They also name a range whose keys are hidden.
+         *
+         * @param shown formats a key
+         */
+        public String describe(Function<ShownKey, String> shown) {
+            return start == null && end == null
+                    ? "the keys of this cluster"
+                    : "the keys " + range(start, end, shown) + " (" + position() + ")";
+        }
+
+        private String position() {
             if (previous == null) {
-                return next == null ? "" : "before shard " + next;
+                return "before shard " + next;
             }
             return next == null ? "after shard " + previous : "between shard " + previous + " and shard " + next;
         }
@@ -449,6 +460,14 @@ public record ShardStatus(
                     json.optionalText("node"),
                     json.text("text"));
         }
+    }
+
+    /** Returns words such as "from 'a' to below 'm'", or "all". Null stands for an open end. */
+    public static String range(@Nullable ShownKey start, @Nullable ShownKey end, Function<ShownKey, String> shown) {
+        if (start == null) {
+            return end == null ? "all" : "below " + shown.apply(end);
+        }
+        return "from " + shown.apply(start) + (end == null ? " on" : " to below " + shown.apply(end));
     }
 
     /** Returns whether each key has a shard, and each shard {@linkplain Shard#isWhole is whole}. */

@@ -5,9 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.protocol.Event;
 import dev.varve.protocol.EventList;
+import dev.varve.protocol.NewSecret;
 import dev.varve.protocol.ShardStatus;
+import dev.varve.replication.node.ShardReplica;
+import dev.varve.replication.rpc.Tasks;
 import dev.varve.server.RawClient.Answer;
 import dev.varve.server.resp.RedisSocket;
+import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.CatalogueRows;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -44,12 +49,21 @@ class ShardOutageTest {
             "KEYS *",
             "DBSIZE");
 
+    private static final String FINDINGS = "GET /v1/admin/findings?nodes=all&timeout=30s";
     private static final int ATTEMPTS = 5;
 
     @TempDir
     private Path directory;
 
     private ShardedCluster cluster;
+
+    private ShardedCluster startImpatient(int nodes) throws IOException {
+        return new ShardedCluster(
+                        directory,
+                        nodes,
+                        options -> options.timeouts(Timeouts.defaults().withRequest(Duration.ofSeconds(1))))
+                .startSharded("m");
+    }
 
     private Answer call(String node, String line, String body) {
         try {
@@ -78,11 +92,7 @@ class ShardOutageTest {
 
     @Test
     void errorsAndEventsNameAShardThatHasLostItsMajority() throws IOException {
-        cluster = new ShardedCluster(
-                        directory,
-                        5,
-                        options -> options.timeouts(Timeouts.defaults().withRequest(Duration.ofSeconds(1))))
-                .startSharded("m");
+        cluster = startImpatient(5);
         try (ShardedCluster _ = cluster) {
             List<String> nodes = cluster.nodesOf(2);
             String survivor = nodes.getFirst();
@@ -112,17 +122,89 @@ class ShardOutageTest {
         }
     }
 
+    @Test
+    void aRangeWithoutAShardIsNamedEverywhereAndTheNodesStayReady() throws IOException {
+        cluster = startImpatient(3);
+        try (ShardedCluster _ = cluster) {
+            assertThat(call("a", "GET /metrics", "").text()).contains("varve_shard_gaps 0");
+            ShardReplica root =
+                    Objects.requireNonNull(cluster.host(cluster.leader(0)).replica(0));
+            List<Catalogue.Change> rows = cluster.shards("a").map().catalogue().markingGone(List.of(2));
+            Tasks.await(done -> root.writeRows(root.leadingTerm(), frames -> CatalogueRows.addTo(frames, rows), done));
+
+            awaitText("GET /metrics", "varve_shard_gaps 1");
+            awaitText(FINDINGS, "No shard has the keys from 'm' on (after shard 1)");
+            REQUESTS.forEach(line -> awaitText(line, "lies in a range that has no shard"));
+            order("a", "PUT /v1/key?key=a");
+            cluster.stop("c");
+            cluster.start("c");
+            cluster.nodes().forEach(node -> order(node, "GET /readyz"));
+
+            awaitSuccess("PUT /v1/users/max", "{\"rights\":[{\"monitor\":true}]}");
+            String secret = NewSecret.parse(call("a", "POST /v1/users/max/secrets?timeout=30s", "")
+                            .text())
+                    .secret();
+            assertThat(cluster.call("a", FINDINGS, secret, "").text())
+                    .contains("the keys from (hidden) on (after shard 1)");
+        }
+    }
+
+    @Test
+    void aSurvivorThatRestartsNamesTheMissingNodesAndTheRecovery() throws IOException {
+        cluster = ShardedCluster.start(directory, 3);
+        try (ShardedCluster _ = cluster) {
+            awaitSuccess("PUT /v1/users/max", "{\"rights\":[]}");
+            cluster.nodes().forEach(cluster::stop);
+            cluster.start("a");
+            awaitText("GET /readyz", "Start b, c");
+            assertThat(call("a", "GET /readyz", "").text())
+                    .contains("varve shards recover --all")
+                    .doesNotContain("Wait");
+        }
+    }
+
+    @Test
+    void aRestartedNodeThatAnswersSlowlyIsNotListedAsSilent() throws IOException {
+        cluster = new ShardedCluster(directory, 3, options -> options);
+        cluster.connectThroughProxies();
+        try (ShardedCluster _ = cluster.startSharded()) {
+            cluster.transfer(0, "b"); // The leader asks all the time, and so would soon see the return.
+            cluster.stop("c");
+            until("c is silent", () -> !allAnswer());
+            cluster.delay("c", 60);
+            cluster.start("c");
+            cluster.awaitReady("c");
+            until("a reaches c", () -> cluster.host("a").members().reachable().contains("c"));
+            assertThat(allAnswer()).isTrue();
+            cluster.thaw();
+        }
+    }
+
+    private boolean allAnswer() {
+        return ShardStatus.parse(answer("a", "GET /v1/shards")).nodes().stream().allMatch(ShardStatus.Node::answers);
+    }
+
+    private void awaitSuccess(String line, String body) {
+        until(line, () -> call("a", line, body).status() < 300);
+    }
+
+    private void awaitText(String line, String words) {
+        until(line + " says: " + words, () -> answer("a", line).contains(words));
+    }
+
+    private String answer(String node, String line) {
+        return line.contains(" /")
+                ? call(node, line, line.startsWith("PUT") ? "v" : "").text()
+                : redis(node, line.split(" ", -1));
+    }
+
     /** Repeats a request, since a busy machine may let its deadline pass before the server has found the cause. */
     private void awaitError(String node, String line) {
         List<String> errors = new ArrayList<>();
         Predicate<String> isRight =
                 error -> namesShard(error) && (!line.startsWith("GET /v1/key") || error.contains("\"no-leader\""));
         while (errors.size() < ATTEMPTS && errors.stream().noneMatch(isRight)) {
-            errors.add(
-                    line.contains(" /v1/")
-                            ? call(node, line, line.startsWith("PUT") ? "v" : "")
-                                    .text()
-                            : redis(node, line.split(" ", -1)));
+            errors.add(answer(node, line));
         }
         assertThat(errors)
                 .as(line + " on " + node)

@@ -95,6 +95,11 @@ public final class ShardedCluster implements AutoCloseable {
         servers.setConditions(node, Conditions.CUT);
     }
 
+    /** Delays the data between a node and the others, until {@link #thaw}. */
+    public void delay(String node, long millis) {
+        servers.setConditions(node, Conditions.delayed(TimeUnit.MILLISECONDS.toNanos(millis), 0));
+    }
+
     public void thaw() {
         nodes.forEach(node -> servers.setConditions(node, Conditions.GOOD));
     }

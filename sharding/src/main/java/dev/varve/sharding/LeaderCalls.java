@@ -14,6 +14,7 @@ import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Ticker;
 import java.util.concurrent.Executor;
@@ -203,7 +204,10 @@ final class LeaderCalls implements ShardCalls {
 
     /** @param checked the request with its sender, if it is a scan */
     private void route(int shard, ShardRequest request, @Nullable CheckedScan checked, Consumer<ShardReply> reply) {
-        if (shards.map().catalogue().isGone(shard)) {
+        if (request instanceof ShardRequest.Lock lock && shards.gaps().containAny(lock.keys(), lock.ranges())) {
+            reply.accept(new ShardReply.Failed(KnownGaps.failureOfLock()));
+            return;
+        } else if (shards.map().catalogue().isGone(shard)) {
             reply.accept(ofGone(request));
             return;
         }

@@ -18,6 +18,7 @@ import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Ticker;
 import java.util.List;
@@ -246,6 +247,8 @@ public final class ShardRouter {
                 // Its client may have sent it again by now.
                 StoreException late = ShardRoute.explain(shard, leaders, CommandRouter.late());
                 accept(sent == null ? new Outcome.Failed(late) : sent.giveUp(late));
+            } else if (shards.gaps().contain(home())) {
+                accept(sent == null ? new Outcome.Failed(KnownGaps.failure()) : sent.giveUp(KnownGaps.failure()));
             } else if (sent == null) {
                 lane(shard).router.submit(command, deadlineNanos, this);
             } else {

@@ -5,6 +5,7 @@ import dev.varve.commands.shards.ShardCalls;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.sharding.admin.ShardAdmin;
+import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.JobListener;
@@ -22,6 +23,7 @@ public final class Shards {
     private static final Shards NONE = new Shards();
 
     private final MapKeeper keeper = new MapKeeper();
+    private final KnownGaps gaps = new KnownGaps(keeper);
     private final LoadMeter load = new LoadMeter();
     private final @Nullable Node node;
     private final ShardAdmin admin;
@@ -91,6 +93,11 @@ public final class Shards {
     /** Returns the latest map. */
     public ShardMap map() {
         return keeper.map();
+    }
+
+    /** Returns the ranges that have no shard, by the latest map. */
+    public KnownGaps gaps() {
+        return gaps;
     }
 
     /** Takes note of a descriptor and of its children, unless newer ones are known. */

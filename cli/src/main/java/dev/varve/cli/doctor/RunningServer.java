@@ -70,10 +70,13 @@ final class RunningServer {
             if (page.status() == OK) {
                 return withMoves(FindingsReport.parse(page.text()), client);
             }
-            ReceivedProblem problem =
-                    ReceivedProblem.parse(page.status(), page.text().getBytes(StandardCharsets.UTF_8));
+            ReceivedProblem problem = problem(page);
             if (problem.code().equals(ErrorCode.NO_SUCH_ROUTE.code())) {
                 return ofOlderServer(client);
+            }
+            if (problem.is(ErrorCode.NOT_READY)) {
+                failures.add(notReady(url, problem, client.page(Routes.READYZ)));
+                return null;
             }
             String why = problem.code().isEmpty()
                     ? "Its status is " + page.status() + "."
@@ -97,6 +100,26 @@ final class RunningServer {
                             + " --data DIR'."));
         }
         return null;
+    }
+
+    private static ReceivedProblem problem(VarveClient.Page page) {
+        return ReceivedProblem.parse(page.status(), page.text().getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** A node that may lack some users refuses all of them. But its probe tells clients on its machine the cause. */
+    private static Finding notReady(String url, ReceivedProblem refusal, VarveClient.Page probe) {
+        ReceivedProblem cause = problem(probe);
+        boolean isTold = cause.is(ErrorCode.NOT_READY) && !cause.detail().isEmpty();
+        return new Finding(
+                "not-ready",
+                ERROR,
+                null,
+                url + " cannot check itself. " + refusal.detail()
+                        + (isTold && !cause.detail().equals(refusal.detail()) ? " " + cause.detail() : ""),
+                isTold
+                        ? cause.remedy()
+                        : "Run 'varve doctor' on the machine of that server. Only there does it name the cause,"
+                                + " the missing nodes and the remedy.");
     }
 
     /** A broken server is not asked for keys, since it may let the request wait. */

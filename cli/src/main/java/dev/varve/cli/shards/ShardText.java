@@ -43,7 +43,8 @@ public final class ShardText {
                 lines.add("");
                 lines.addAll(drawing(part, status.nodes()));
             }
-            lines.add("L leads, o follows, + catches up, ? waits for a leader, - leaves, ! is lost, . has no replica");
+            lines.add(
+                    "L leads, o follows, + catches up, ? waits for a leader, - leaves, ! is away or lost, . has no replica");
         }
         List<String> notes = new ArrayList<>(problems(status));
         status.kept().forEach(prefix -> notes.add("kept together: " + key(prefix)));
@@ -107,7 +108,7 @@ public final class ShardText {
         return replica.isLost() ? "!" : replica.state().equals("leaving") ? "-" : "+";
     }
 
-    /** Returns a line for each silent node, each gap, each shard without a leader, and each other replica in trouble. */
+    /** Returns a line for each silent node, gap, shard without a leader, and other replica in trouble. */
     public static List<String> problems(ShardStatus status) {
         List<String> lines = new ArrayList<>();
         status.nodes().stream()
@@ -221,11 +222,9 @@ public final class ShardText {
                 .collect(Collectors.joining(" "));
     }
 
-    /** Returns words such as "the keys from 'm' on (after shard 1)". They also name a gap whose keys are hidden. */
+    /** Returns words such as "the keys from 'm' on (after shard 1)". */
     static String keys(ShardStatus.Gap gap) {
-        return gap.position().isEmpty()
-                ? "the keys of this cluster"
-                : "the keys " + keys(gap.start(), gap.end()) + " (" + gap.position() + ")";
+        return gap.describe(ShardText::key);
     }
 
     static String keys(Shard shard) {
@@ -233,10 +232,7 @@ public final class ShardText {
     }
 
     static String keys(@Nullable ShownKey start, @Nullable ShownKey end) {
-        if (start == null) {
-            return end == null ? "all" : "below " + key(end);
-        }
-        return "from " + key(start) + (end == null ? " on" : " to below " + key(end));
+        return ShardStatus.range(start, end, ShardText::key);
     }
 
     static String key(ShownKey key) {

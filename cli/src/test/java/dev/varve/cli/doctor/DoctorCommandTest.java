@@ -113,6 +113,19 @@ class DoctorCommandTest {
     }
 
     @Test
+    void aServerThatCannotCheckItselfIsAskedWhyItIsNotReady() {
+        try (FakeServer server = new FakeServer()) {
+            server.refusesFindings = "{\"code\":\"not-ready\",\"detail\":\"It lacks users.\"}";
+            server.unready.set(1);
+            assertThat(problems("--url", server.url())).containsExactly("not-ready");
+            assertThat(shell.out()).contains("It lacks users. No leader.", "Wait.");
+
+            assertThat(problems("--url", server.url())).containsExactly("not-ready");
+            assertThat(shell.out()).contains("on the machine of that server");
+        }
+    }
+
+    @Test
     void anOlderServerIsCheckedByItsStatusAndItsTextStaysText() {
         try (FakeServer stopped = new FakeServer();
                 FakeServer older = new FakeServer()) {

@@ -762,7 +762,7 @@ class ShardsCommandTest {
                 c     o   .   1 of 64  1.0 GiB
                 d     +   .   1 of 64  1.0 GiB
                 e     .   -   1 of 64  1.0 GiB
-                L leads, o follows, + catches up, ? waits for a leader, - leaves, ! is lost, . has no replica
+                L leads, o follows, + catches up, ? waits for a leader, - leaves, ! is away or lost, . has no replica
 
                 shard 12 has NO LEADER
                 shard 12 on b: failed

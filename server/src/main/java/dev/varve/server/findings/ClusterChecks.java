@@ -43,14 +43,7 @@ public final class ClusterChecks {
                                     + " users, members and shards fail. 'varve shards list' shows the shards' leaders."
                             : "The cluster has no leader that " + status.node()
                                     + " knows, so writes and most reads fail.",
-                    (status.members().stream().allMatch(Member::reachable)
-                                    ? "All nodes run. Check the network"
-                                    : "Start the missing nodes, or repair the network")
-                            + " between their --raft addresses. A majority of the"
-                            + " voters must be connected. 'varve cluster status' shows them."
-                            + (status.sharded()
-                                    ? " If most voters are lost for good, see 'varve help shards recover'."
-                                    : "")));
+                    RootOutage.remedy(status)));
         }
         status.members().forEach(member -> found.addAll(member(member, status, overdueIndex)));
         if (!status.sharded()) { // A fourth node holds shards, and the balancer chooses the voters.
@@ -113,11 +106,8 @@ public final class ClusterChecks {
                     node,
                     node + " runs, but is not a member" + trouble,
                     status.leader() == null
-                            ? "Only a leader can add it, and a node with an empty disk has no vote until then. If most"
-                                    + " voters have lost their disks, see "
-                                    + (status.sharded()
-                                            ? "'varve help shards recover'."
-                                            : "--force-new-cluster in 'varve help server'.")
+                            ? "Only a leader can add it, and a node with an empty disk has no vote until then."
+                                    + (RootOutage.lacksMajority(status) ? " " + RootOutage.recovery(status) : "")
                             : "Wait if it has just started. Otherwise run 'varve cluster add " + node
                                     + "', or stop it."));
         }

@@ -18,6 +18,7 @@ import dev.varve.replication.node.ServedStore;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.metrics.Totals;
+import dev.varve.service.Caller;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
 import dev.varve.service.admin.ClusterAdmin;
@@ -72,6 +73,7 @@ public final class Findings {
             "log-failed",
             "failed-node",
             "no-leader",
+            GapChecks.ID,
             "shard-no-leader",
             "shard-prepared");
 
@@ -164,19 +166,30 @@ public final class Findings {
     /**
      * Runs the checks. Never blocks.
      *
+     * @param caller sees only the keys that it may read
      * @param allNodes true to ask the other nodes, too, which takes up to two seconds
      * @return the report; a failure is a {@link ServiceException}, and is not wrapped
      */
-    public CompletableFuture<FindingsReport> find(boolean allNodes) {
+    public CompletableFuture<FindingsReport> find(Caller caller, boolean allNodes) {
         CompletableFuture<FindingsReport> result = new CompletableFuture<>();
         var _ = own().thenCompose(own -> allNodes
-                        ? withOthers(own)
+                        ? withOthers(caller, own)
                         : CompletableFuture.completedFuture(
                                 merge(own, Questions.Answers.NONE, List.of(), backups.overview(), clock.instant())))
                 .whenComplete((report, failure) -> {
                     var _ = failure == null ? result.complete(report) : result.completeExceptionally(known(failure));
                 });
         return result;
+    }
+
+    /** Returns what to do if too few voters work to elect a leader; otherwise null. Never blocks. */
+    public @Nullable String remedyForLostMajority() {
+        try {
+            ClusterStatus status = admin.status();
+            return RootOutage.lacksMajority(status) ? RootOutage.remedy(status) : null;
+        } catch (StoreException e) { // The store is being replaced.
+            return null;
+        }
     }
 
     private static ServiceException known(Throwable failure) {
@@ -190,9 +203,9 @@ public final class Findings {
         return ServiceException.ofRead(Objects.requireNonNullElse(cause, failure));
     }
 
-    private CompletableFuture<FindingsReport> withOthers(FindingsReport own) {
+    private CompletableFuture<FindingsReport> withOthers(Caller caller, FindingsReport own) {
         Instant asked = clock.instant();
-        CompletableFuture<List<Finding>> ofShards = checkShards();
+        CompletableFuture<List<Finding>> ofShards = checkShards(caller);
         CompletionStage<BackupOverview> progress = backups.overviewOfAll(admin.questions());
         return askOthers()
                 // A short pause of a node is no finding.
@@ -205,12 +218,12 @@ public final class Findings {
     }
 
     /** Asks all nodes for their replicas and their load, if the cluster has shards. */
-    private CompletableFuture<List<Finding>> checkShards() {
+    private CompletableFuture<List<Finding>> checkShards(Caller caller) {
         if (!admin.status().sharded()) {
             return CompletableFuture.completedFuture(List.of());
         }
         return admin.shards()
-                .listWithoutKeys()
+                .list(caller)
                 .thenCombine(
                         admin.questions().askAll(Questions.Topic.TOP, new byte[0]),
                         (status, reports) -> ShardChecks.check(
@@ -318,8 +331,8 @@ public final class Findings {
         found.addAll(StoreChecks.comparison(node, admin.lastComparison()));
         found.addAll(StoreChecks.requests(node, failures.getAsDouble()));
         if (options.cluster() != null) {
-            found.addAll(
-                    reads.check(node, options.readsByLease(), served.replica().level()));
+            found.addAll(reads.check(
+                    node, options.readsByLease(), served.replica().level(), RootOutage.silent(admin.status())));
         }
         ShardHost host = served.shards();
         if (host != null) {

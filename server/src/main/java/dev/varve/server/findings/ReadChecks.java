@@ -5,6 +5,7 @@ import static dev.varve.protocol.Finding.Severity.WARNING;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.protocol.Finding;
+import dev.varve.replication.members.AbsentMembers;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -34,7 +35,8 @@ final class ReadChecks {
         }
     }
 
-    List<Finding> check(String node, boolean byLease, int level) {
+    /** @param silent the members that do not answer */
+    List<Finding> check(String node, boolean byLease, int level, List<String> silent) {
         boolean lacksLevel = level < ClusterLevel.VERSION_0_5;
         if (byLease && lacksLevel) {
             return List.of(new Finding(
@@ -43,7 +45,11 @@ final class ReadChecks {
                     node,
                     node + " has --reads=lease, but the cluster has level " + level
                             + ". So each read still waits for a majority.",
-                    "Upgrade all nodes, and run them without --max-level. Then restart one with " + MIN_LEVEL
+                    (silent.isEmpty()
+                                    ? "Upgrade all nodes, and run them without --max-level. Then restart one with "
+                                            + MIN_LEVEL
+                                    : AbsentMembers.remedy(silent) + ": " + MIN_LEVEL
+                                            + " takes effect only when all members answer")
                             + ". Older versions cannot open the data afterwards."));
         }
         long percent = percentInRounds();

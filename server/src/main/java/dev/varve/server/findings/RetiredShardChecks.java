@@ -24,26 +24,29 @@ final class RetiredShardChecks {
     private RetiredShardChecks() {}
 
     static List<Finding> check(ShardStatus status, Instant now) {
-        List<Integer> leaderless = new ArrayList<>();
+        if (!status.gaps().isEmpty()) { // A retired shard may have the last copy of these keys.
+            return List.of();
+        }
+        Map<String, List<Integer>> leaderless = new TreeMap<>();
         Map<String, List<Integer>> byCause = new TreeMap<>();
         for (Retired retired : status.retired()) {
             int id = retired.shard().id();
             if (retired.shard().leader() == null) {
-                leaderless.add(id);
+                ShardOutage outage = new ShardOutage(retired.shard(), ShardChecks.jobOf(status, retired.shard()));
+                leaderless
+                        .computeIfAbsent(outage.remedyIfRetired(), _ -> new ArrayList<>())
+                        .add(id);
             } else if (retired.note() != null && isOverdue(retired, status, now)) {
                 byCause.computeIfAbsent(retired.note(), _ -> new ArrayList<>()).add(id);
             }
         }
         List<Finding> found = new ArrayList<>();
-        if (!leaderless.isEmpty()) {
-            found.add(new Finding(
-                    "shard-retired",
-                    WARNING,
-                    null,
-                    are(leaderless) + " retired by a merge, and cannot be deleted without a leader.",
-                    "Start the nodes that 'varve shards list' shows. If they are lost for good, run 'varve shards"
-                            + " recover " + leaderless.getFirst() + " --empty'; the merged shard has all keys."));
-        }
+        leaderless.forEach((remedy, ids) -> found.add(new Finding(
+                "shard-retired",
+                WARNING,
+                null,
+                are(ids) + " retired by a merge, and cannot be deleted without a leader.",
+                remedy)));
         byCause.forEach((cause, ids) -> found.add(new Finding(
                 "shard-retired",
                 NOTE,

@@ -30,8 +30,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks the shards of a cluster. Shards with the same problem share a finding, so a lost node gives one and not 64. No
- * finding names a key, since the right to read findings is not that to read keys.
+ * Checks the shards of a cluster. Shards with the same problem share a finding, so a lost node gives one and not 64.
+ * Only {@link GapChecks} names keys, which the status hides from users who may not read them.
  */
 final class ShardChecks {
 
@@ -60,6 +60,7 @@ final class ShardChecks {
     /** @param load the windows of {@link #LOAD_SECONDS} of all nodes */
     static List<Finding> check(ShardStatus status, List<TopLoad.Window> load, Instant now) {
         return Stream.of(
+                        GapChecks.check(status),
                         leaderless(status),
                         lost(status),
                         tooFew(status),
@@ -88,7 +89,7 @@ final class ShardChecks {
         return shards.collect(Collectors.groupingBy(key, TreeMap::new, Collectors.toList()));
     }
 
-    private static @Nullable ShardJob jobOf(ShardStatus status, Shard shard) {
+    static @Nullable ShardJob jobOf(ShardStatus status, Shard shard) {
         return status.jobs().stream()
                 .filter(job -> job.isRunning() && job.concerns(shard.id()))
                 .findFirst()
@@ -123,67 +124,8 @@ final class ShardChecks {
 
     /** Returns the cause and the remedy for a shard without a leader. */
     private static List<String> outage(ShardStatus status, Shard shard) {
-        ShardJob job = jobOf(status, shard);
-        String target = job != null && job.kind().equals("move") ? job.to() : null;
-        List<Replica> voters = shard.replicas().stream()
-                .filter(replica -> !replica.node().equals(target))
-                .filter(replica -> !Set.of("joining", "leaving").contains(replica.state()))
-                .toList();
-        List<String> silent = nodesIn(voters, "silent");
-        List<String> failed = nodesIn(voters, "failed");
-        String refilled = job != null && job.kind().equals("refill") ? job.to() : null;
-        List<String> empty = voters.stream()
-                .filter(replica -> replica.state().equals("missing")
-                        || (replica.state().equals("fetching") && replica.node().equals(refilled)))
-                .map(Replica::node)
-                .toList();
-        List<String> lost =
-                Stream.of(silent, failed, empty).flatMap(List::stream).sorted().toList();
-        if (lost.isEmpty()) {
-            return List.of(
-                    "",
-                    "An election takes a few seconds. If this persists, repair the network between the --raft"
-                            + " addresses of the nodes that 'varve shards list' shows.");
-        }
-        String cause = " The replicas on " + String.join(", ", lost) + " are lost."
-                + (empty.isEmpty()
-                        ? ""
-                        : " " + String.join(", ", empty) + (empty.size() == 1 ? " runs" : " run")
-                                + " without the data.");
-        if (silent.size() + empty.size() == shard.replicas().size()) {
-            return List.of(
-                    cause,
-                    "No node that answers has a replica, so there is nothing to recover from. "
-                            + (silent.isEmpty()
-                                    ? "Put back an old disk."
-                                    : "Start " + String.join(", ", silent) + ", or repair the network there.")
-                            + " If all replicas are lost for good, " + restoreAlone(shard.id()));
-        } else if (2 * empty.size() >= voters.size()) {
-            return List.of(
-                    cause,
-                    "Too few replicas remain for an election, and only a leader can send the data again. Put back the"
-                            + " old disks, or see 'varve help shards recover'.");
-        }
-        return List.of(
-                cause,
-                (silent.isEmpty() ? "" : "Start " + String.join(", ", silent) + ", or repair the network there. ")
-                        + (failed.isEmpty()
-                                ? ""
-                                : "Check the disk of " + String.join(", ", failed) + ", and restart the server there. ")
-                        + "Most replicas of a shard must run; 'varve shards list' shows them. If they are lost for"
-                        + " good, see 'varve help shards recover'.");
-    }
-
-    private static String restoreAlone(@Nullable Integer shard) {
-        return "restore a backup of this shard with 'varve restore REPOSITORY --shard " + shard
-                + " --data DIR'; see docs/operations/restore-shards.md.";
-    }
-
-    private static List<String> nodesIn(List<Replica> replicas, String state) {
-        return replicas.stream()
-                .filter(replica -> replica.state().equals(state))
-                .map(Replica::node)
-                .toList();
+        ShardOutage outage = new ShardOutage(shard, jobOf(status, shard));
+        return List.of(outage.cause(), outage.remedy());
     }
 
     private static List<Finding> lost(ShardStatus status) {
@@ -214,7 +156,7 @@ final class ShardChecks {
     private static Finding lost(ShardStatus status, String node, String state, List<Shard> shards) {
         String trouble = Objects.requireNonNull(shards.getFirst().on(node)).trouble();
         String cause = switch (state) {
-            case "silent" -> ", which does not answer.";
+            case "silent" -> ", which is away.";
             case "missing" -> ", which lacks the data.";
             default -> trouble == null ? ", where it has failed." : ", where it has failed: " + Words.stopped(trouble);
         };
@@ -230,7 +172,7 @@ final class ShardChecks {
                 "shard-replica",
                 WARNING,
                 node,
-                have(shards) + " lost the replica on " + node + cause,
+                have(shards) + (state.equals("silent") ? " a replica on " : " lost the replica on ") + node + cause,
                 first + " " + moveAway(status, node, shards));
     }
 
@@ -402,7 +344,7 @@ final class ShardChecks {
         return status.jobs().stream()
                 .filter(job -> job.isRunning() && !job.started().plus(JOB_NOTE).isAfter(now))
                 .map(job -> hasStoppedChild(status, job)
-                        ? stoppedChild(job)
+                        ? stoppedChild(status, job)
                         : job(job, Duration.between(job.started(), now)))
                 .toList();
     }
@@ -414,18 +356,23 @@ final class ShardChecks {
                         .noneMatch(shard -> Objects.equals(job.child(), shard.id()) && shard.leader() != null);
     }
 
-    private static Finding stoppedChild(ShardJob job) {
+    private static Finding stoppedChild(ShardStatus status, ShardJob job) {
+        Shard child = status.shard(Objects.requireNonNullElse(job.child(), 0));
+        ShardOutage outage = child == null ? null : new ShardOutage(child, job);
         return new Finding(
                 "shard-no-leader",
                 ERROR,
                 null,
                 "Job " + job.number() + " (" + job.kind() + ") has created shard " + job.child()
                         + ", which has no leader, so requests for its keys fail.",
-                "An election takes a few seconds. If this persists, start the nodes that had "
-                        + (job.shard() == 0 ? "the root" : "shard " + job.shard())
-                        + ", and check their disks. If they are lost for good, run 'varve shards recover " + job.child()
-                        + " --from NODE'. If no node has a replica, as after a recovery by version 0.4.0, start a"
-                        + " lost node with its data, or " + restoreAlone(job.child()));
+                outage != null && outage.canElect()
+                        ? outage.remedy()
+                        : "An election takes a few seconds. If this persists, start the nodes that had "
+                                + (job.shard() == 0 ? "the root" : "shard " + job.shard())
+                                + ", and check their disks. If they are lost for good, run 'varve shards recover "
+                                + job.child()
+                                + " --from NODE'. If no node has a replica, as after a recovery by version 0.4.0, start a"
+                                + " lost node with its data, or " + ShardOutage.restoreAlone(job.child()));
     }
 
     private static Finding job(ShardJob job, Duration age) {

@@ -56,6 +56,11 @@ final class Words {
         return String.format(Locale.ROOT, value < 10 ? "%.1f" : "%,.0f", value);
     }
 
+    /** Returns the remedy for some nodes that do not answer. */
+    static String start(List<String> nodes) {
+        return "Start " + String.join(", ", nodes) + ", or repair the network there.";
+    }
+
     /** Ends a text of another layer with a full stop. */
     static String stopped(String text) {
         return text.endsWith(".") ? text : text + ".";

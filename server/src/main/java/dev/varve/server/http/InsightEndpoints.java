@@ -108,7 +108,11 @@ final class InsightEndpoints {
                 connection,
                 request,
                 FINDINGS_BYTES,
-                () -> connection.server().findings().find(all).thenApply(report -> AnswerWriter.utf8(report.toJson())));
+                () -> connection
+                        .server()
+                        .findings()
+                        .find(request.caller(), all)
+                        .thenApply(report -> AnswerWriter.utf8(report.toJson())));
     }
 
     /** @param nodeBytes the memory for each node that is asked */

@@ -4,6 +4,7 @@ import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.server.net.Refusals;
 import dev.varve.service.ServiceException;
+import org.jspecify.annotations.Nullable;
 
 /** Converts failures into problem documents. */
 final class Problems {
@@ -127,8 +128,13 @@ final class Problems {
         return new Problem(
                 ErrorCode.NOT_READY,
                 sentence(reason),
-                "Most causes resolve themselves; /v1/cluster shows the state of the nodes. For the others see \"A node"
-                        + " is not ready\" in docs/operations/cluster.md.");
+                "Wait if the node has just started. If this lasts, see \"A node is not ready\" in"
+                        + " docs/operations/cluster.md.");
+    }
+
+    /** As {@link #notReady(String)}, with another remedy than to wait, unless that is null. */
+    static Problem notReady(String reason, @Nullable String remedy) {
+        return remedy == null ? notReady(reason) : new Problem(ErrorCode.NOT_READY, sentence(reason), remedy);
     }
 
     /** The answer to a failed probe. Its status is always 503, because probes evaluate only the status. */
@@ -182,7 +188,11 @@ final class Problems {
                         "Send less, or start the server with a larger limit; nothing was changed.");
             case OVERLOADED -> Refusals.overloaded(sentence(failure));
             case STOPPING -> new Problem(ErrorCode.SHUTTING_DOWN, sentence(failure), TRY_AGAIN);
-            case NOT_READY -> notReady(sentence(failure));
+            case NOT_READY ->
+                new Problem(
+                        ErrorCode.NOT_READY,
+                        sentence(failure),
+                        "Try again. If this lasts, 'varve doctor' on the machine of this node shows the cause.");
             case NO_LEADER -> new Problem(ErrorCode.NO_LEADER, sentence(failure), TRY_AGAIN);
             case UPLOAD_LOST ->
                 new Problem(ErrorCode.UPLOAD_LOST, sentence(failure), "Send the value again; nothing was changed.");
@@ -190,7 +200,7 @@ final class Problems {
                 new Problem(
                         ErrorCode.NOT_READY,
                         sentence(failure),
-                        "Run the same version of Varve on all nodes, or a newer one; see docs/operations/upgrade.md.");
+                        "'varve cluster status' shows the members and their versions; see docs/operations/upgrade.md.");
             case DISK_FULL ->
                 new Problem(
                         ErrorCode.DISK_FULL,

@@ -145,14 +145,20 @@ final class ServerEndpoints {
         }
         ServiceException reason = server.admin().unready();
         if (reason != null) {
-            return Problems.unready(reason);
+            return reason.kind() == ServiceException.Kind.NOT_READY
+                    ? notReady(String.valueOf(reason.getMessage()), server)
+                    : Problems.unready(reason);
         }
         AccessControl access = server.access();
         String users = access == null ? null : access.awaited();
         if (users != null) { // Without all users, it refuses nearly every request.
-            return Problems.notReady(users);
+            return notReady(users, server);
         }
         return server.warmingUp() ? Problems.notReady("the server is warming up") : null;
+    }
+
+    private static Problem notReady(String reason, ServerContext server) {
+        return Problems.notReady(reason, server.findings().remedyForLostMajority());
     }
 
     /**

@@ -2,6 +2,7 @@ package dev.varve.server.metrics;
 
 import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.Intake;
+import dev.varve.commands.shards.Merge;
 import dev.varve.commands.shards.PreparedKeys;
 import dev.varve.protocol.TopLoad;
 import dev.varve.replication.members.ClusterView;
@@ -12,6 +13,7 @@ import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.ShardReplica;
 import dev.varve.sharding.Shards;
 import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.Gap;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.engine.NodeResources;
@@ -20,6 +22,7 @@ import io.prometheus.metrics.model.snapshots.MetricSnapshot;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -119,6 +122,10 @@ final class ShardMetrics {
                 .count();
         return List.of(
                 Snapshots.gauge(
+                        "varve_shard_gaps",
+                        "Ranges of keys that have no shard, as far as this node knows.",
+                        gaps(shards)),
+                Snapshots.gauge(
                         "varve_shards_lacking_replicas",
                         "Shards that this node leads, and that have too few voters on reachable nodes.",
                         count(reports, report -> view.node().equals(report.leader()) && lacksReplicas.test(report))),
@@ -131,6 +138,21 @@ final class ShardMetrics {
                         "Age of the oldest prepared row in the shards that this node leads; 0 if there is none.",
                         longestSeconds(
                                 shards.host().oldestPrepared().values().stream().map(PreparedKeys.Waiting::age))));
+    }
+
+    /** A leader knows before the catalogue that its shard is retired into one that is gone. */
+    private static int gaps(Shards shards) {
+        ShardMap map = shards.map();
+        Set<Integer> retired = new HashSet<>();
+        for (ShardReplica replica : shards.host().replicas()) {
+            if (replica.leadingTerm() != 0 && replica.shardView().trouble() == null) {
+                Merge merge = replica.shardView().descriptor().mergedInto();
+                if (merge != null && map.catalogue().isGone(merge.merged())) {
+                    retired.add(replica.shard());
+                }
+            }
+        }
+        return Gap.in(map, retired).size();
     }
 
     private static List<MetricSnapshot> jobs(List<Job> running, Instant now) {

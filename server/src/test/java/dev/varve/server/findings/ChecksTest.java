@@ -273,9 +273,28 @@ class ChecksTest {
     }
 
     @Test
-    void aRootWithoutALeaderCanBeRecovered() {
-        ClusterStatus status = new ClusterStatus("kv", "a", null, 1, null, null, List.of(), List.of(), true);
-        assertThat(ClusterChecks.check(status, 0, NOW).getFirst().remedy()).contains("varve help shards recover");
+    void aRecoveryIsSuggestedOnlyIfMostVotersAreMissing() {
+        Member unasked = member("b", "unknown", false, false, 0, null, null);
+        Member b = member("b", "unknown", false, false, 0, "refused", null);
+        Member c = member("c", "follower", true, false, 0, null, null);
+        assertThat(remediesWithoutLeader(true, voter("a"), b, c)).contains("Start b, c", "varve shards recover --all");
+        assertThat(remediesWithoutLeader(false, voter("a"), b, c)).contains("Start b, c", "--force-new-cluster");
+        assertThat(remediesWithoutLeader(true, voter("a"), unasked, c)).doesNotContain("recover");
+        for (Member third : List.of(c, member("c", "follower", false, true, 0, null, "0.3.0"))) {
+            assertThat(remediesWithoutLeader(true, voter("a"), voter("b"), third))
+                    .doesNotContain("recover");
+            assertThat(remediesWithoutLeader(false, voter("a"), voter("b"), third))
+                    .doesNotContain("--force");
+        }
+    }
+
+    private static String remediesWithoutLeader(boolean sharded, Member... members) {
+        ClusterStatus status = new ClusterStatus("kv", "a", null, 1, null, null, List.of(members), List.of(), sharded);
+        return String.join(
+                " ",
+                ClusterChecks.check(status, 0, NOW).stream()
+                        .map(Finding::remedy)
+                        .toList());
     }
 
     @Test

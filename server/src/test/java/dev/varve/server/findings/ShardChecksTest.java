@@ -33,6 +33,7 @@ class ShardChecksTest {
             .toList());
     private final List<TopLoad.Window> load = new ArrayList<>();
     private final List<ShardStatus.Retired> retired = new ArrayList<>();
+    private final List<ShardStatus.Gap> gaps = new ArrayList<>();
     private ShardStatus.@Nullable Balancer balancer;
 
     /** Adds the next shard, with replicas such as {@code a:leader}. One without a state follows. */
@@ -58,7 +59,8 @@ class ShardChecksTest {
     }
 
     private List<Finding> findings() {
-        return ShardChecks.check(new ShardStatus(3, shards, List.of(), jobs, nodes, balancer, retired), load, NOW);
+        return ShardChecks.check(
+                new ShardStatus(3, shards, List.of(), jobs, nodes, balancer, retired, gaps), load, NOW);
     }
 
     private List<String> found() {
@@ -102,7 +104,7 @@ class ShardChecksTest {
 
         shard("a:silent", "b:silent", "c");
         retired.set(0, new ShardStatus.Retired(shards.removeLast(), 3, null));
-        assertThat(text()).contains("without a leader", "varve shards recover 1 --empty");
+        assertThat(text()).contains("without a leader", "Start a, b", "varve shards recover --all");
     }
 
     @Test
@@ -120,7 +122,7 @@ class ShardChecksTest {
         }
         assertThat(found()).containsExactly("warning shard-replica c");
         assertThat(text())
-                .startsWith("Shards 1, 2, 3, 4, 5, 6, 7, 8 and 3 more have lost the replica on c, which does not")
+                .startsWith("Shards 1, 2, 3, 4, 5, 6, 7, 8 and 3 more have a replica on c, which is away")
                 .contains("No other node can take a replica");
 
         nodes.add(new Node("full", true, 0, 64, GIB));
@@ -327,5 +329,51 @@ class ShardChecksTest {
         assertThat(found()).isEmpty();
         nodes.add(new Node("d", true, 0, 64, GIB));
         assertThat(found()).containsExactly("warning shard-load");
+    }
+
+    @Test
+    void noRecoveryIsSuggestedWhileMostReplicasAnswer() {
+        for (String third : List.of("c:silent", "c:failed", "c:missing", "c:opening")) {
+            shards.clear();
+            shard("a:behind", "b:opening", third);
+            assertThat(text()).contains("An election").doesNotContain("recover", "restore", "lost");
+        }
+        job("split", "link", 1, "", Duration.ofMinutes(2));
+        assertThat(text()).contains("created shard 1").doesNotContain("recover");
+        jobs.clear();
+        retired.add(new ShardStatus.Retired(shards.removeLast(), 3, null));
+        assertThat(text()).contains("is retired").doesNotContain("recover");
+    }
+
+    @Test
+    void aSilentNodeIsOnlyAway() {
+        shard("a:leader", "b", "c:silent");
+        shard("a:behind", "b:silent", "c:silent");
+        assertThat(findings())
+                .map(Finding::message)
+                .hasSize(2)
+                .allMatch(text -> text.contains(" away") && !text.contains("lost"));
+    }
+
+    @Test
+    void aRangeWithoutAShardIsNamedWithItsRemedy() {
+        shard("a:silent", "b:silent", "c");
+        retired.add(new ShardStatus.Retired(shards.removeLast(), 3, null));
+        gaps.add(new ShardStatus.Gap(ShownKey.of("m"), ShownKey.of(new byte[] {-1}), 2, 4, 1));
+        assertThat(found()).containsExactly("error shard-gap");
+        assertThat(text())
+                .contains(
+                        "from 'm' to below 0xff (between shard 2 and shard 4)",
+                        "retired shard 1",
+                        "'varve shards recover --all'")
+                .doesNotContain("restore");
+
+        gaps.set(0, new ShardStatus.Gap(ShownKey.HIDDEN, null, 2, null, null));
+        assertThat(text())
+                .contains(
+                        "from (hidden) on (after shard 2)",
+                        "'varve restore",
+                        "new cluster",
+                        "'varve shards recover --all'");
     }
 }

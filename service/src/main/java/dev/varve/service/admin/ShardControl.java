@@ -70,11 +70,6 @@ public final class ShardControl {
         return shards.map().catalogue().keptPrefixes().size();
     }
 
-    /** Like {@link #list}, for the checks of this server. All keys are hidden. */
-    public CompletableFuture<ShardStatus> listWithoutKeys() {
-        return shards.admin().list().thenApply(list -> of(list).shownIf(_ -> false));
-    }
-
     /** Asks all nodes for their replicas. A boundary can be a user's key, so only its readers see it. */
     public CompletableFuture<ShardStatus> list(Caller caller) {
         caller.require(Permission.MONITOR);

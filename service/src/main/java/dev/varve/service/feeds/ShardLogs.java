@@ -12,6 +12,7 @@ import dev.varve.replication.rpc.Peers;
 import dev.varve.service.ReadPool;
 import dev.varve.service.ServiceException;
 import dev.varve.sharding.Shards;
+import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
@@ -260,7 +261,7 @@ public final class ShardLogs {
                         } else if (nanos() - deadlineNanos < 0) { // The shard has changed, or is gone.
                             Optional.ofNullable(now).map(Confirmed::shard).ifPresent(this::learn);
                         } else {
-                            then.accept(List.of(), noLeader(shard.id()));
+                            then.accept(List.of(), unavailable(shard));
                             return;
                         }
                     }
@@ -288,8 +289,11 @@ public final class ShardLogs {
         }
     }
 
-    private static ServiceException noLeader(int shard) {
+    private ServiceException unavailable(Descriptor shard) {
+        if (shards.gaps().containAny(List.of(), List.of(shard.range()))) {
+            return ServiceException.of(KnownGaps.failure());
+        }
         return new ServiceException(
-                ServiceException.Kind.NO_LEADER, Outage.of(shard) + ". Try again, or use another node");
+                ServiceException.Kind.NO_LEADER, Outage.of(shard.id()) + ". Try again, or use another node");
     }
 }

@@ -18,6 +18,7 @@ import dev.varve.replication.rpc.Tasks;
 import dev.varve.service.Caller;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
+import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
@@ -138,7 +139,9 @@ final class ReplicaReads {
             ShardMap map = reads.shards.map();
             Descriptor shard =
                     map.isSharded() ? map.shardWith(question.homeKey()).descriptor() : Descriptor.UNSHARDED;
-            if (!question.liesIn(shard)) {
+            if (reads.shards.gaps().contain(question.homeKey())) {
+                throw ServiceException.of(KnownGaps.failure());
+            } else if (!question.liesIn(shard)) {
                 throw new ServiceException(
                         ServiceException.Kind.BLOCKED, "a shard has been split; try again", new Split());
             }
@@ -211,6 +214,9 @@ final class ReplicaReads {
 
     /** Locks report each setback as an overload, also that a shard has no leader. */
     private ServiceException outageOr(ServiceException failure, List<byte[]> keys, List<KeyRange> ranges) {
+        if (reads.shards.gaps().containAny(keys, ranges)) {
+            return ServiceException.of(KnownGaps.failure());
+        }
         ShardMap map = reads.shards.map();
         return Stream.concat(
                         keys.stream().map(map::shardWith), ranges.stream().flatMap(each -> map.shardsIn(each).stream()))

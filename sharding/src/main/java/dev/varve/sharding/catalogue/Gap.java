@@ -7,6 +7,8 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,6 +21,19 @@ public record Gap(
         KeyRange range,
         @Nullable Integer previous,
         @Nullable Integer next) {
+
+    /**
+     * Returns the gaps that one node can see without asking others. Neither a row of the catalogue nor a newer
+     * descriptor has their keys, so a split or merge that the node knows only in part leaves none.
+     *
+     * @param retired the shards that have no keys, whatever their rows say
+     */
+    public static List<Gap> in(ShardMap map, Set<Integer> retired) {
+        return between(Stream.concat(
+                        map.catalogue().listed().stream().map(Catalogue.Listed::descriptor), map.descriptors().stream())
+                .filter(shard -> !retired.contains(shard.id()))
+                .toList());
+    }
 
     /** Returns the ranges that none of some shards has, in the order of keys. The shards may overlap. */
     public static List<Gap> between(Collection<Descriptor> shards) {

@@ -100,7 +100,10 @@ public final class Survey {
 
     private synchronized CompletableFuture<Picture> sharedPicture() {
         if (listing == null || listing.isDone()) {
-            listing = peers.tasks().start(() -> take(List.of()));
+            listing = peers.tasks().start(() -> {
+                // A node that has just restarted answers slowly, and must not be listed as silent for that.
+                return take(List.of(), host.members().reachable());
+            });
         }
         return listing;
     }
@@ -111,6 +114,11 @@ public final class Survey {
      * @param further nodes of the cluster that the root may lack for a moment
      */
     Picture take(List<String> further) {
+        return take(further, List.of());
+    }
+
+    /** @param awaited the nodes that get the full time, even if they have missed the last question */
+    private Picture take(List<String> further, List<String> awaited) {
         long nowMicros = root(host).timeMicros();
         NodeReport own = peers.tasks().onDisk(this::own);
         List<String> nodes = Stream.concat(members(own).stream(), further.stream())
@@ -121,7 +129,8 @@ public final class Survey {
         List<Map.Entry<Deadline, CompletableFuture<?>>> calls = new ArrayList<>();
         for (String node : nodes) {
             if (!node.equals(host.node())) {
-                Deadline patience = peers.in(silent.contains(node) ? SILENT_MILLIS : ANSWER_MILLIS);
+                Deadline patience =
+                        peers.in(silent.contains(node) && !awaited.contains(node) ? SILENT_MILLIS : ANSWER_MILLIS);
                 calls.add(Map.entry(patience, ask(node, reports)));
             }
         }

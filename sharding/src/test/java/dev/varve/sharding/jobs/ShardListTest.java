@@ -10,8 +10,10 @@ import dev.varve.commands.shards.Merge;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Gap;
 import dev.varve.sharding.catalogue.Job;
+import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.Request.Wish;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class ShardListTest {
@@ -105,6 +107,8 @@ class ShardListTest {
                 scene.group(target, THREE);
                 scene.group(source, THREE);
                 assertThat(list().gaps()).isEmpty();
+                ShardMap map = ShardMap.UNSHARDED.with(scene.catalogue, List.of(Scene.ROOT, target, source));
+                assertThat(Gap.in(map, Set.of())).isEmpty();
             }
         }
     }
