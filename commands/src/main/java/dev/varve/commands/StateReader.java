@@ -101,6 +101,8 @@ public interface StateReader {
     /** Returns a clock that measures durations. */
     long nanos();
 
+    /** Returns who is told of the events that tests check. */
+    @SuppressWarnings("exports") // Witness is exported only to some modules.
     default Witness witness() {
         return Witness.NONE;
     }

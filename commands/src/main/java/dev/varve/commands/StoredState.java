@@ -178,6 +178,7 @@ public final class StoredState implements StateReader {
     }
 
     @Override
+    @SuppressWarnings("exports") // Witness is exported only to some modules.
     public Witness witness() {
         return state.environment().witness();
     }

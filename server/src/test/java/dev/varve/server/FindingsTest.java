@@ -393,6 +393,7 @@ class FindingsTest {
 
             // A node flushes when it learns the addresses of the members. A key that is in a table by then does not
             // change with the log, so the test takes another key.
+            cluster.invariants().ignoreEntries();
             int attempts = 0;
             do {
                 assertThat(attempts++).isLessThan(20);

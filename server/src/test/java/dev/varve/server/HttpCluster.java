@@ -213,6 +213,10 @@ final class HttpCluster implements AutoCloseable {
         Eventually.until(what, condition::getAsBoolean);
     }
 
+    public Invariants invariants() {
+        return invariants;
+    }
+
     @Override
     public void close() {
         List<CompletableFuture<Void>> stopping = List.copyOf(running.keySet()).stream()

@@ -37,7 +37,7 @@ public final class Invariants implements Witness, FailureReport.Cluster, AutoClo
     private final Map<Page, AtomicLongArray> entries = new ConcurrentHashMap<>();
 
     private final Set<String> violations = new CopyOnWriteArraySet<>();
-    private volatile boolean closed;
+    private volatile boolean comparesEntries = true;
 
     public Invariants() {
         FailureReport.add(this);
@@ -56,7 +56,7 @@ public final class Invariants implements Witness, FailureReport.Cluster, AutoClo
 
     @Override
     public void applies(String cluster, int shard, int epoch, long index, long term, ByteBuffer frames) {
-        if (closed) {
+        if (!comparesEntries) {
             return;
         }
         long fingerprint = fingerprint(term, frames);
@@ -92,11 +92,16 @@ public final class Invariants implements Witness, FailureReport.Cluster, AutoClo
         return List.copyOf(violations);
     }
 
+    /** Ends the comparison of entries, for a test that alters a log on purpose. */
+    public void ignoreEntries() {
+        comparesEntries = false;
+        entries.clear();
+    }
+
     /** @throws AssertionError if an invariant was broken */
     @Override
     public void close() {
-        closed = true;
-        entries.clear();
+        ignoreEntries();
         if (!violations.isEmpty()) {
             throw new AssertionError("broken invariant: " + String.join("\nbroken invariant: ", violations));
         }
