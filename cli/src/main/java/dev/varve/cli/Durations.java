@@ -29,7 +29,7 @@ public final class Durations implements ITypeConverter<Duration> {
             }
         }
         throw new TypeConversionException(
-                "'" + text + "' is not a duration. Use a number above 0 with ms, s, min, h or d, such as 10s");
+                "'" + text + "' is not a duration. Use a whole number above 0 with ms, s, min, h or d, such as 10s");
     }
 
     /** A duration as one may write it. */

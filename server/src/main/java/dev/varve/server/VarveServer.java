@@ -132,6 +132,10 @@ public final class VarveServer implements AutoCloseable {
         NodeProfile profile = new NodeProfile(
                 options.maxLevel(), certificates::inUse, redis, journal.events(), options.valueLimits());
         ClusterOptions cluster = StartupChecks.cluster(options, certificates.node(), profile);
+        if (cluster != null && !options.electionTimeout().equals(ServerOptions.ELECTION_TIMEOUT_MIN)) {
+            logger.info(
+                    "The election timeout is {} ms", options.electionTimeout().toMillis());
+        }
         ExecutorService reads = readThreads(options.readThreads() + ThreadShare.RESERVE_THREADS);
         ThreadShare share = new ThreadShare(options.readThreads());
         Executor sharedReads = task -> share.execute(reads, task);

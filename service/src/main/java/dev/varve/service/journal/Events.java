@@ -186,7 +186,7 @@ public final class Events implements NodeObserver, AuditLog.Listener, JobListene
                 .record((last.equals(node) ? node + " stopped leading" : node + " lost the leader " + last)
                         + ", and found no new leader. "
                         + (sharded ? "Changes of users, members and shards" : "Its requests")
-                        + " fail until a majority of the nodes is back.");
+                        + " wait or fail until a leader reaches a majority of the nodes.");
     }
 
     /** @param last what the last process has left in the file */
