@@ -5,8 +5,10 @@ import dev.varve.cli.Sizes;
 import dev.varve.protocol.RecoveryCopy;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 
 /** Collects the copies that the answers to recoveries name, and describes them. For one thread. */
@@ -44,8 +46,13 @@ final class CopyReport {
         return copies;
     }
 
+    /** Several shards can be recovered from one replica, which has only one copy. */
     private static List<RecoveryCopy> all(Map<Integer, List<RecoveryCopy>> byShard) {
-        return byShard.values().stream().flatMap(List::stream).toList();
+        Set<String> seen = new HashSet<>();
+        return byShard.values().stream()
+                .flatMap(List::stream)
+                .filter(copy -> seen.add(copy.shard() + " " + copy.node() + " " + copy.path()))
+                .toList();
     }
 
     /** Returns a line for each copy that the checks have found impossible. */
@@ -53,6 +60,11 @@ final class CopyReport {
         return isServerOld
                 ? List.of("Warning: nodes before version 0.6.0 keep no copy of the replicas that a recovery changes.")
                 : warnings(planned(), "cannot keep a");
+    }
+
+    /** Returns the warnings of the last check of one shard. */
+    List<String> planWarnings(int shard) {
+        return warnings(planned.getOrDefault(shard, List.of()), "cannot keep a");
     }
 
     /** Returns a line for each copy that a recovery has gone without. */

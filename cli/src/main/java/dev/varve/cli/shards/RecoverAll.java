@@ -38,6 +38,7 @@ final class RecoverAll {
 
     private final ShardClient shards;
     private final Console console;
+    private final boolean asks;
 
     /** By ascending ids, so the root goes first, and a parent before its children. */
     private final SortedMap<Integer, ShardRecovery> recoveries = new TreeMap<>();
@@ -67,8 +68,11 @@ final class RecoverAll {
     private int unusedId;
     private int finalLooks;
     private boolean isConfirmed;
+    private boolean isDeclined;
 
-    RecoverAll(ShardClient shards, Console console) {
+    /** @param asks whether a later round asks before it goes without a copy */
+    RecoverAll(ShardClient shards, Console console, boolean asks) {
+        this.asks = asks;
         this.shards = shards;
         this.console = console;
     }
@@ -258,16 +262,38 @@ final class RecoverAll {
     private boolean goOn(ShardStatus status, Set<Integer> ids) {
         boolean servesAllKeys = gaps.isEmpty() && status.shards().stream().allMatch(shard -> shard.leader() != null);
         for (int id : ids) {
-            if (!tried.contains(id)
-                    && (check(id) ? recover(id, "") : servesAllKeys && removals.contains(id) && remove(id))) {
+            if (!isDeclined
+                    && !tried.contains(id)
+                    && (check(id)
+                            ? mayLackCopies(id) && recover(id, "")
+                            : servesAllKeys && removals.contains(id) && remove(id))) {
                 return true;
             }
         }
         return false;
     }
 
+    /** The first plan cannot check the copies of a shard that depends on others. */
+    private boolean mayLackCopies(int id) {
+        List<String> warnings = shards.copies().planWarnings(id);
+        warnings.forEach(console::say);
+        try {
+            if (warnings.isEmpty() || !asks || console.confirm("Go on with shard " + id + " without these copies?")) {
+                return true;
+            }
+        } catch (IOException e) {
+            console.say("Cannot read the answer: " + e.getMessage());
+        }
+        isDeclined = true;
+        return false;
+    }
+
     private boolean remove(int id) {
         try {
+            var _ = shards.restore(id, null, true, false);
+            if (!mayLackCopies(id)) {
+                return false;
+            }
             var _ = shards.restore(id, null, true, true); // Without a node, no shard with keys can be emptied.
             console.say("Removed the retired shard " + id + ".");
             return tried.add(id);
@@ -317,7 +343,7 @@ final class RecoverAll {
                     Set<Integer> ids = look(status, shards.rootLacksLeader());
                     hasGoneOn.set(isConfirmed && goOn(status, ids));
                     finalLooks = isStuck() ? finalLooks + 1 : 0;
-                    return hasGoneOn.get() || isWhole() || finalLooks >= FINAL_LOOKS;
+                    return hasGoneOn.get() || isDeclined || isWhole() || finalLooks >= FINAL_LOOKS;
                 });
             }
             return isWhole();

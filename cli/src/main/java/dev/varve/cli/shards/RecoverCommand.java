@@ -96,7 +96,7 @@ final class RecoverCommand implements Callable<Integer> {
     private int recoverAll() throws IOException {
         try (VarveClient client = connection.connect()) {
             ShardClient shards = new ShardClient(client, console, connection.timeout());
-            RecoverAll groups = new RecoverAll(shards, console);
+            RecoverAll groups = new RecoverAll(shards, console, !yes);
             groups.plan();
             Set<Integer> planned = groups.planned();
             String names = planned.stream().map(RecoverCommand::name).collect(Collectors.joining(", "));

@@ -375,6 +375,21 @@ class ShardsCommandTest {
     }
 
     @Test
+    void aShardThatDependsOnAnotherAsksTooIfItsCopyDoesNotFit() {
+        refusal = refusal("Recover shard 2 first.");
+        loseMajorities(List.of(), List.of(2, 3), id -> id == 3 && confirmed().isEmpty());
+        UnaryOperator<String> plain = Objects.requireNonNull(answers);
+        List<RecoveryCopy> full = List.of(new RecoveryCopy(3, "c", null, 0, 0, "its disk is full"));
+        answers = query -> RecoveryCopy.addTo(plain.apply(query), query.contains("shard=3") ? full : List.of());
+        shell.typed = "";
+
+        assertThat(shell.input("y\nn\n".getBytes(UTF_8)).run("shards", "recover", "--all"))
+                .isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("cannot keep a copy of shard 3", "with shard 3 without these copies?");
+        assertThat(confirmed()).containsExactly("shard=2&from=c");
+    }
+
+    @Test
     void theRecoveryOfALostShardShowsTheEndOfItsArchiveAndAsks() {
         changeAnswer = new ShardRestoreAnswer(
                         new ShardRestore(3, "c", 1, 1, Instant.parse("2026-12-30T03:12:07.250Z"), true, null, false),

@@ -434,6 +434,12 @@ public final class ShardHost {
         });
     }
 
+    /** Returns whether a full disk keeps this node from following the root. */
+    public boolean rootWaitsForSpace() {
+        ReplicatedStore replica = lastReplica(0);
+        return replica != null && replica.raft().waitsForSpace();
+    }
+
     private boolean mayPrecedeRecovery(int shard) {
         ReplicatedStore last = lastReplica(shard);
         // A recovery may have given up a shard that is not listed, unless its own log has retired it.

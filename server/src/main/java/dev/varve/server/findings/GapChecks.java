@@ -31,7 +31,7 @@ final class GapChecks {
     private static String remedy(ShardStatus.Gap gap) {
         return gap.retired() != null
                 ? "The retired shard " + gap.retired() + " had these keys, so keep its files. Run"
-                        + " 'varve shards recover --all', which gives it its keys back."
+                        + " 'varve shards recover --all', which gives these keys a new shard."
                 : "No retired shard has these keys. Restore a backup into a new cluster with 'varve restore'; see"
                         + " docs/operations/restore-shards.md. Or run 'varve shards recover --all', which explains how to"
                         + " give the range up.";

@@ -89,10 +89,11 @@ final class ShardChecks {
         return shards.collect(Collectors.groupingBy(key, TreeMap::new, Collectors.toList()));
     }
 
+    /** Returns the newest running job of a shard. That is the repair, if one runs beside a split or merge. */
     static @Nullable ShardJob jobOf(ShardStatus status, Shard shard) {
         return status.jobs().stream()
                 .filter(job -> job.isRunning() && job.concerns(shard.id()))
-                .findFirst()
+                .reduce((_, later) -> later)
                 .orElse(null);
     }
 

@@ -166,7 +166,7 @@ public final class ShardControl {
                                 time(plan.survivor().lastMicros()),
                                 plan.lostNodes(),
                                 confirmed),
-                        copies(shard, saved)));
+                        copies(plan.survivor().descriptor().id(), saved)));
     }
 
     /**

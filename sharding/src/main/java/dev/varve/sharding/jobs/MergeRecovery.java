@@ -129,8 +129,8 @@ final class MergeRecovery {
                             "Start its nodes, or run 'varve shards recover " + merge.source() + " --empty' first");
         }
         List<Catalogue.Change> changes = new ArrayList<>();
-        Job job = catalogue.jobOf(id);
-        if (job != null && job.child() == 0) {
+        Job job = catalogue.moveOf(id);
+        if (job != null) {
             changes.add(job.cancelled(picture.nowMicros(), "the shard is gone"));
         }
         changes.addAll(catalogue.markingGone(List.of(id)));

@@ -53,9 +53,7 @@ final class OrderHandler {
             case Order.Trim trim -> written(done -> leader(shard).trim(trim.version(), done));
             case Order.SetVoters change -> setVoters(change);
             case Order.Create create -> ended(done -> host.create(shard, create.from(), done));
-            // A node that returns must know of a recovery first, so that it saves a copy of its old replica.
-            case Order.Delete delete ->
-                current(Survey.root(host)).thenCompose(_ -> ended(done -> host.delete(shard, delete.member(), done)));
+            case Order.Delete delete -> delete(delete);
             case Order.Merge merge ->
                 MergeOrderHandler.merge(merge, leader(shard).merges(), () -> members(shard));
             case Order.MergeRevision _ -> CompletableFuture.completedFuture(MergeOrderHandler.revision(replica(shard)));
@@ -71,6 +69,16 @@ final class OrderHandler {
                 ended(done ->
                         done.accept(replica(shard).transferLeadership(transfer.to(), "the balancer asked for it")));
         };
+    }
+
+    /**
+     * A node that returns must know of a recovery first, so that it saves a copy of its old replica. On a full disk it
+     * learns nothing until the delete has made room.
+     */
+    private CompletableFuture<byte[]> delete(Order.Delete order) {
+        CompletableFuture<?> informed =
+                host.rootWaitsForSpace() ? CompletableFuture.completedFuture(true) : current(Survey.root(host));
+        return informed.thenCompose(_ -> ended(done -> host.delete(order.shard(), order.member(), done)));
     }
 
     private byte[] chooseKey(Order.ChooseKey order) {

@@ -109,7 +109,7 @@ final class ShardJobs {
         private final @Nullable Job job;
         private final GrowingPause attempts;
         private final WritePatience patience = new WritePatience();
-        private final Catalogue.@Nullable Listed row;
+        private final List<Catalogue.Listed> rows;
         private @Nullable Sent sent;
 
         /** The orders of the last attempt, without their contents. Other ones need no pause. */
@@ -129,7 +129,7 @@ final class ShardJobs {
         Work(int shard, @Nullable Job job, @Nullable Work last) {
             this.shard = shard;
             this.job = job;
-            this.row = keeper.catalogue().listed(shard);
+            this.rows = rows();
             boolean polls = job != null && job.kind() == Job.Kind.MERGE && job.isUnwritten();
             this.attempts = new GrowingPause(ticker, RETRY_NANOS_MIN, polls ? POLL_NANOS_MAX : RETRY_NANOS_MAX);
             Job before = last == null ? null : last.job;
@@ -138,10 +138,22 @@ final class ShardJobs {
                     && !(before != null && before.number() == job.number() && before.isPlanned());
         }
 
+        /** Returns the rows that the answer to an order may write again. A repair can change those of a merge. */
+        private List<Catalogue.Listed> rows() {
+            List<Integer> ids = job == null || job.child() == 0
+                    ? List.of(shard)
+                    : job.kind() == Job.Kind.MERGE && job.step() == Job.Step.LINK
+                            ? List.of(job.shard(), job.partner())
+                            : List.of();
+            return ids.stream()
+                    .map(keeper.catalogue()::listed)
+                    .filter(Objects::nonNull)
+                    .toList();
+        }
+
         /** What follows an earlier order of a merge would overwrite the wish to cancel it. */
         boolean isFor(@Nullable Job now) {
-            if ((job == null || job.child() == 0)
-                    && !Objects.equals(row, keeper.catalogue().listed(shard))) {
+            if (!rows.equals(rows())) {
                 return false; // What follows the last order would bring the former row back.
             } else if (job == null || now == null) {
                 return job == null && now == null;

@@ -20,8 +20,8 @@ import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gives a range whose merged shard is lost a new shard, its <em>successor</em>, by pure functions. A retired shard never
- * gets its keys back, since nodes remember its descriptor. So the successor has a new id, and its parent is gone.
+ * Gives a range whose merged shard is lost a new shard, its <em>successor</em>, by pure functions. A retired shard
+ * never gets its keys back, since nodes remember its descriptor. So the successor has a new id, and its parent is gone.
  */
 public final class Successors {
 

@@ -2,11 +2,14 @@ package dev.varve.sharding.jobs;
 
 import static dev.varve.commands.Sender.SYSTEM;
 import static dev.varve.sharding.jobs.SimulatedCluster.soon;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ReplicaCopy;
+import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.rpc.Codec;
+import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.files.SavedCopy;
@@ -88,6 +91,27 @@ class RecoveryCopiesTest {
         refuseRequestsForCopies();
         assertThat(recover(1, true).trouble()).contains("older");
         assertThat(copies("a")).containsExactly(planned);
+    }
+
+    @Test
+    void aNodeWhoseRootWaitsForSpaceStillTakesOrdersToDelete() throws IOException {
+        cluster.start(cluster.names);
+        cluster.awaitCatalogue();
+        String leader = String.valueOf(cluster.leader(0));
+        String full = leader.equals("c") ? "b" : "c";
+        cluster.disk(full).setCapacityBytes(1);
+        byte[] prefix = "k".repeat(1000).getBytes(UTF_8);
+        ShardHost host = cluster.node(full).shards();
+        for (int writes = 0; !host.rootWaitsForSpace(); writes++) {
+            assertThat(writes).isLessThan(5000);
+            cluster.admin(leader).keep(prefix, SYSTEM, soon()).join();
+            cluster.admin(leader).unkeep(prefix, SYSTEM, soon()).join();
+        }
+
+        Peers peers = cluster.node(leader).shards().peers();
+        Order order = new Order.Delete(full, 7, "");
+        assertThat(peers.call(full, ShardHost.NODE, Order.CALL, order, peers.in(20_000)))
+                .isEmpty();
     }
 
     @Test

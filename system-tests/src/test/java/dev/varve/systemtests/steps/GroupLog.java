@@ -102,7 +102,9 @@ record GroupLog(long before, NavigableMap<Long, LogEntry> entries) {
                 .orElse(null);
     }
 
-    /** Returns the keys that clients have written during the procedure, up to an index. A merge's copy does not count. */
+    /**
+     * Returns the keys that clients have written during the procedure, up to an index. A merge's copy does not count.
+     */
     List<String> keysUpTo(long index) {
         return upTo(index)
                 .flatMap(entry -> frames(

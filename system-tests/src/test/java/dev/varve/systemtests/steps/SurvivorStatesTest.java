@@ -119,7 +119,9 @@ class SurvivorStatesTest extends Trials {
                         "no state is like '" + row + "'. The last one is: " + states.getLast()));
     }
 
-    /** Draws the ends of the logs first. Otherwise most rows would have long logs, which can be applied in more ways. */
+    /**
+     * Draws the ends of the logs first. Otherwise most rows would have long logs, which can be applied in more ways.
+     */
     private static Stream<SurvivorState> draw(List<SurvivorState> states, Random random) {
         Map<String, List<SurvivorState>> byEnds = states.stream()
                 .collect(Collectors.groupingBy(
