@@ -151,7 +151,8 @@ final class RecoverAll {
             Integer child = job.child();
             if (child == null || !job.isRunning() || status.shard(child) != null) {
                 continue;
-            } else if (ids.contains(job.shard())) {
+            }
+            if (ids.contains(job.shard())) {
                 ids.add(child);
             } else if (recoveries.containsKey(job.shard())) {
                 ids.add(child);
