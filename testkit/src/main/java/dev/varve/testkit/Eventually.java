@@ -21,7 +21,7 @@ public record Eventually(Duration patience, Duration pause) {
         USUAL.await(what, condition, () -> "");
     }
 
-    /** @param state describes the system for the message of a failure */
+    /** Waits, and puts {@code state} into the message of a failure. */
     public void await(String what, Callable<Boolean> condition, Supplier<String> state) {
         if (!holds(condition)) {
             String message = "not within " + patience.toSeconds() + " s: " + what + "\n" + state.get();

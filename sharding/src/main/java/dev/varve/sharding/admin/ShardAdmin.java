@@ -131,7 +131,7 @@ public final class ShardAdmin {
         return recover(shard, from, confirmed, sender, deadlineNanos, _ -> {});
     }
 
-    /** @param saved receives the copies that the nodes have saved, or would save. The last call counts */
+    /** Also gives {@code saved} the copies that the nodes have saved, or would save. Its last call counts. */
     public CompletableFuture<RecoveryPlan> recover(
             int shard,
             @Nullable String from,
@@ -157,7 +157,7 @@ public final class ShardAdmin {
         return recoverLost(shard, from, isEmpty, confirmed, sender, deadlineNanos, _ -> {});
     }
 
-    /** @param saved receives the copies of the old replicas, as for a recovery from a replica */
+    /** Also gives {@code saved} the copies of the old replicas, as a recovery from a replica does. */
     public CompletableFuture<LossPlan> recoverLost(
             int shard,
             @Nullable String from,

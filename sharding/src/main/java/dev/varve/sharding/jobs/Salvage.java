@@ -21,7 +21,7 @@ public record Salvage(Catalogue.Listed row, @Nullable Descriptor parent, Survivo
                 row.descriptor(), parent, row.epoch(), donor.descriptor().id());
     }
 
-    /** @param shard the one that the operator has named */
+    /** Returns the plan for the shard that the operator has named. */
     public RecoveryPlan plan(int shard) {
         return new RecoveryPlan(shard, row.epoch(), donor, lostNodes);
     }
