@@ -90,8 +90,9 @@ final class CopyReport {
             }
         }
         if (!lines.isEmpty()) {
-            lines.add("'varve restore COPY --all --into URL' reads the keys of a copy. Remove the copies when no key is"
-                    + " missing.");
+            lines.add(
+                    "'varve restore COPY --all --into URL' reads the keys of a copy. Remove the copies when no write is"
+                            + " missing.");
         }
         return lines;
     }

@@ -194,7 +194,7 @@ final class RecoverAll {
 
     private void show(ShardStatus status) {
         if (!recoveries.isEmpty()) {
-            Table table = new Table().texts("SHARD", "FROM", "LAST ENTRY", "DO NOT RUN");
+            Table table = new Table().texts("SHARD", "FROM", "LAST ENTRY", "LOST VOTERS");
             recoveries.forEach((id, plan) -> table.add(
                     id == ROOT ? "root" : id.toString(),
                     Printable.of(plan.from()),

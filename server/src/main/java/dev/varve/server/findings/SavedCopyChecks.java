@@ -37,7 +37,7 @@ public final class SavedCopyChecks {
                 node,
                 "Recoveries have left copies of replicas on " + node + ", in "
                         + copies.getFirst().getParent() + ": " + names + ".",
-                "Compare a copy with the cluster by 'varve restore COPY --all --into URL', on that machine. When no key"
+                "Compare a copy with the cluster by 'varve restore COPY --all --into URL', on that machine. When no write"
                         + " is missing, remove the directory of the copy to free its space."));
     }
 }

@@ -38,7 +38,7 @@ public final class RecoveryCheck {
         } else if (shard != Descriptor.ROOT && !catalogue.shards().contains(shard)) {
             throw invalid("there is no shard " + shard, "'varve shards list' shows the shards");
         } else if (from != null && !nodes.contains(from)) {
-            throw invalid("the named node is no node of the cluster", "Choose one of " + String.join(", ", nodes));
+            throw invalid("the cluster has no node of that name", "Choose one of " + String.join(", ", nodes));
         }
     }
 
