@@ -68,7 +68,10 @@ class YearTest {
                     checkListedMoments(scene);
                 }
             }
-            assertThat(Collections.max(sizes)).isLessThan(Collections.min(sizes) * 3 / 2);
+            // The size may fall by more: the files of a replaced store or a former leader expire together.
+            for (int day = 1; day < sizes.size(); day++) {
+                assertThat(sizes.get(day)).isLessThan(Collections.min(sizes.subList(0, day)) * 3 / 2);
+            }
             assertThat(scene.repository.folders("log")).hasSize(1);
         }
     }
