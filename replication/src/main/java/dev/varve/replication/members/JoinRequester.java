@@ -177,10 +177,12 @@ public final class JoinRequester {
 
     private void ask(String peer) {
         long lastIndex = replica.state().log().lastIndex();
+        // One entry adds a learner. Until it is applied, it can be lost with its leader, which is no removal.
+        boolean wasMember = known.isSettled() && !isIncompleteLearner();
         // The node names the highest level that it can read, since --max-level only prevents a raise.
         byte[] body = new JoinProtocol.Request(
                         member,
-                        known.isSettled(),
+                        wasMember,
                         lastIndex,
                         ClusterLevel.HIGHEST,
                         own,

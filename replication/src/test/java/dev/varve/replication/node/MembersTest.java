@@ -231,6 +231,32 @@ public class MembersTest {
         }
     }
 
+    @Test
+    void aLearnerWhoseAdditionIsLostWithTheLeaderIsAddedAgain() throws Exception {
+        try (InProcessCluster cluster = InProcessCluster.calm()) {
+            String first = cluster.awaitLeader(null);
+            List<String> followers = List.of(cluster.other(first), cluster.other(first, cluster.other(first)));
+            assertThat(change(cluster.node(first), MemberChange.ADD_LEARNER, "n4"))
+                    .isEmpty();
+            followers.forEach(cluster::stop);
+            cluster.startStranger("n4");
+            InProcessCluster.until("n4 has the entry that adds it, or has come too late", () -> {
+                ClusterView.MemberView view = seen(cluster.node("n4"), "n4");
+                return (view != null && view.learner())
+                        || cluster.node(first).view().leader() == null;
+            });
+            cluster.stop(first);
+            for (String follower : followers) {
+                cluster.startUnready(follower);
+            }
+
+            long revision = put(cluster.node(cluster.awaitLeader(first)), "k", "v");
+            InProcessCluster.until(
+                    "n4 has the write",
+                    () -> cluster.node("n4").replica().store().revision() >= revision);
+        }
+    }
+
     /** Nobody writes after its restart. */
     @Test
     void theLearnerOfALoneVoterHasAllDataAfterARestart() throws Exception {

@@ -39,6 +39,7 @@ class SurvivorStatesTest extends Trials {
             "merge | c | 0: job 3 / job 3, 1: split 1 / intake 2, 2: finish 1 / prepare 1",
             "merge | c | 0: job 6 / job 3, 1: intake 1 / before, 2: prepare 1 / before",
             "merge | c | 0: before / before, 1: writes / before, 2: writes / before",
+            "merge | c | 0: job 4 / job 1, 1: forget 1 / forget 1, 2: none, 3: members 1 / before",
             "enabling | c | 0: split 1 / split 1, 1: before / before",
             "move | b | 0: before / before, 1: before / before, 2: before / before",
             "split | c | 0: job 2 / job 2, 1: trim 1 / before",
