@@ -180,9 +180,13 @@ public final class ShardReads implements ReadRouter {
         return replica != null && serves(replica, consistency) ? replica : null;
     }
 
-    /** A stale read needs no leader. But a replica that has left its group would fall behind without end. */
+    /**
+     * A stale read needs no leader. But a replica that has left its group would fall behind without end. A gone shard
+     * keeps its files while its range has no shard, and answers nothing.
+     */
     boolean serves(ShardReplica replica, Consistency consistency) {
         return replica.shardView().trouble() == null
+                && !shards.map().catalogue().isGone(replica.shard())
                 && (replica.isServing()
                         || (consistency == Consistency.STALE
                                 && replica.isCurrent(consistency)
