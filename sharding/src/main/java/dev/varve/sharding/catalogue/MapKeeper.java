@@ -10,6 +10,7 @@ import dev.varve.replication.node.ShardReplica;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.engine.SystemChanges;
+import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.Epochs;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.Frames;
@@ -50,6 +51,7 @@ public final class MapKeeper implements ShardPlaces {
     private int epoch;
 
     private volatile boolean unreadable;
+    private volatile StoreException.Kind lastFailure = StoreException.Kind.IO;
 
     /** Starts to follow the replicas of a node, and gives the catalogue to its host. */
     public void follow(ShardHost host) {
@@ -103,6 +105,11 @@ public final class MapKeeper implements ShardPlaces {
     /** Returns whether the last attempt to read the catalogue has failed, so that {@link #catalogue} may be old. */
     public boolean isUnreadable() {
         return unreadable;
+    }
+
+    /** Returns whether the last failed read has met damage, or another error of the disk. */
+    public StoreException.Kind lastFailure() {
+        return lastFailure;
     }
 
     /** Adds a task that runs after each change of the map, without a lock of this object. */
@@ -212,6 +219,9 @@ public final class MapKeeper implements ShardPlaces {
                 if (!unreadable && state.isSharded()) {
                     logger.error("cannot read the catalogue of shards; this node runs no jobs until it can", e);
                 }
+                boolean isDamaged = e instanceof CorruptionException
+                        || (e instanceof StoreException known && known.kind() == StoreException.Kind.CORRUPTION);
+                lastFailure = isDamaged ? StoreException.Kind.CORRUPTION : StoreException.Kind.IO;
                 unreadable = true;
             }
         }

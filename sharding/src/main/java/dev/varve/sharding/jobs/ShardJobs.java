@@ -328,7 +328,7 @@ final class ShardJobs {
             }
         } else if (keeper.isUnreadable()) {
             throw new StoreException(
-                    Kind.IO,
+                    keeper.lastFailure(),
                     "the leader cannot read the catalogue of shards; nothing was changed. Let another node lead, with"
                             + " 'varve cluster transfer'");
         } else if (!requests.isEmpty() || keeper.catalogue().isEnabled()) {
