@@ -97,7 +97,9 @@ class RecoveryCopiesTest {
     void aNodeWhoseRootWaitsForSpaceStillTakesOrdersToDelete() throws IOException {
         cluster.start(cluster.names);
         cluster.awaitCatalogue();
-        String leader = String.valueOf(cluster.leader(0));
+        String[] found = new String[1];
+        cluster.until("the root has a leader", () -> (found[0] = cluster.leader(0)) != null);
+        String leader = found[0];
         String full = leader.equals("c") ? "b" : "c";
         cluster.disk(full).setCapacityBytes(1);
         byte[] prefix = "k".repeat(1000).getBytes(UTF_8);
