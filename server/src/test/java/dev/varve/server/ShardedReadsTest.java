@@ -639,7 +639,7 @@ class ShardedReadsTest {
             assertThat(readsOfPrepared()).noneMatch(answer -> answer.contains("write across shards"));
             plant(null);
         } finally {
-            call("b", new ShardRequest.Finish(attempt, 1));
+            commit(attempt, "b");
         }
         for (String node : cluster.nodes()) {
             assertThat(redis(node, "GET", "b")).isEqualTo("$8 prepared");
@@ -662,7 +662,7 @@ class ShardedReadsTest {
                     return !((Set<?>) unchecked(() -> ReadBugs.read(prepared, "waiters"))).isEmpty();
                 }
             });
-            call("b", new ShardRequest.Finish(attempt, 1));
+            commit(attempt, "b");
 
             for (Answer answer : List.of(waiting.join(), get(node, "/v1/key?key=b&consistency=stale"))) {
                 assertThat(answer.text()).isEqualTo("prepared");
@@ -716,6 +716,13 @@ class ShardedReadsTest {
             var _ = call("z", new ShardRequest.Finish(attempt, ShardRequest.Finish.ABORTED));
         }
         assertThat(exchange(node, line, revision).text()).isEqualTo("z");
+    }
+
+    /** A home always decides at a later revision than that of the prepare. */
+    private void commit(AttemptId attempt, String key) {
+        int shard = cluster.shardOf(key);
+        var leader = Objects.requireNonNull(cluster.host(cluster.leader(shard)).replica(shard));
+        call(key, new ShardRequest.Finish(attempt, leader.store().revision() + 1));
     }
 
     /** Its home is the shard in the middle. */
@@ -796,7 +803,7 @@ class ShardedReadsTest {
             return null;
         });
         prepare(attempt, locked, "z");
-        call("z", new ShardRequest.Finish(attempt, 1));
+        commit(attempt, "z");
         return valuesOf(reader).getFirst();
     }
 
