@@ -30,6 +30,10 @@ final class ClusterCounting implements Part {
     private static final int VALUE_BYTES = 256;
 
     private static final Duration WARM_UP = Duration.ofSeconds(2);
+
+    /** A store flushes its memtable a few seconds after its last write. That is a cost of the workload before. */
+    private static final Duration SETTLING = Duration.ofSeconds(6);
+
     private static final Duration WINDOW = Duration.ofSeconds(1);
     private static final int WINDOWS = 3;
 
@@ -99,7 +103,7 @@ final class ClusterCounting implements Part {
         }
         List<Map<Figure, Double>> windows = new ArrayList<>();
         try (Clients clients = cluster.connect(workload, workload.setting.clients())) {
-            run(cluster, clients, workload, WARM_UP);
+            run(cluster, clients, workload, workload.setting.clients() == 0 ? SETTLING : WARM_UP);
             for (int i = 0; i < WINDOWS; i++) {
                 windows.add(cluster.counters().count(() -> run(cluster, clients, workload, WINDOW)));
             }
