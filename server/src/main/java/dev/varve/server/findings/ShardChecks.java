@@ -231,7 +231,15 @@ final class ShardChecks {
     private static Stream<Node> targets(ShardStatus status, Shard shard) {
         return status.nodes().stream()
                 .filter(node -> node.answers() && !node.draining() && shard.on(node.name()) == null)
-                .filter(node -> node.replicas() < node.replicaLimit() && node.roomBytes() > shard.sizeBytes());
+                .filter(node -> node.replicas() - retiredOn(status, node) < node.replicaLimit())
+                .filter(node -> node.roomBytes() > shard.sizeBytes());
+    }
+
+    /** A repair may take the places of these replicas. */
+    private static long retiredOn(ShardStatus status, Node node) {
+        return status.retired().stream()
+                .filter(retired -> retired.shard().on(node.name()) != null)
+                .count();
     }
 
     /** Finds the shards with too few members, and those whose lost replica is still being fetched again. */

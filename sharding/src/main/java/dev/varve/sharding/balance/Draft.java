@@ -42,7 +42,7 @@ final class Draft {
         this.trends = trends;
         this.splitBytes = picture.splitBytes();
         this.hosts = picture.nodes().stream()
-                .map(node -> new Host(node, picture.settings().replaceAfter()))
+                .map(node -> new Host(node, picture.settings().replaceAfter(), picture.replicas()))
                 .toList();
         this.usable = hosts.stream().filter(Host::isUsable).toList();
         hosts.forEach(host -> byName.put(host.name, host));
@@ -56,6 +56,7 @@ final class Draft {
         for (Host host : own) {
             host.shards.add(shard);
             host.leaving += shard.retires() ? 1 : 0;
+            host.retiring += shard.retires() ? 1 : 0;
             host.rewrittenBytes += isUncollected(shard) ? shard.ownBytes() : 0;
         }
         shard.leftovers().forEach(node -> host(node).outgoingBytes += shard.sizeBytes());

@@ -36,6 +36,9 @@ final class Host {
 
     final Capacity capacity;
 
+    /** The number of replicas that each shard should have. */
+    private final int wantedReplicas;
+
     /** The shards in which it votes now. */
     final List<Shard> shards = new ArrayList<>();
 
@@ -44,6 +47,9 @@ final class Host {
 
     /** Its replicas that move away, or that a merge retires. */
     int leaving;
+
+    /** Its replicas that a merge has retired, or is about to. */
+    int retiring;
 
     int leads;
 
@@ -64,7 +70,7 @@ final class Host {
     /** True if it gives or takes the leadership of a shard in this plan. */
     boolean transfers;
 
-    Host(Node node, Duration replaceAfter) {
+    Host(Node node, Duration replaceAfter, int wantedReplicas) {
         Duration silence = node.silence();
         this.name = node.name();
         this.zone = node.zone().isEmpty() ? "/" + name : node.zone();
@@ -72,6 +78,7 @@ final class Host {
         this.answers = silence == null;
         this.lost = silence != null && silence.compareTo(replaceAfter) >= 0;
         this.capacity = node.capacity();
+        this.wantedReplicas = wantedReplicas;
         this.held = node.replicas();
     }
 
@@ -142,12 +149,17 @@ final class Host {
             return "does not answer";
         } else if (draining) {
             return "is being drained";
-        } else if (held >= capacity.replicaLimit()) {
+        } else if (placesTaken(shard) >= capacity.replicaLimit()) {
             return "has as many replicas as its memory allows";
         } else if (shard.retires() && held >= capacity.splitLimit()) {
             return "keeps its last places for shards with keys";
         }
         return staysBelow(FULL, shard.sizeBytes()) ? null : "would be over 80 % full";
+    }
+
+    /** A repair does not count retired replicas, since their deletion may have to wait for any time. */
+    private int placesTaken(Shard shard) {
+        return held - (!shard.retires() && shard.running().size() < wantedReplicas ? retiring : 0);
     }
 
     /** Returns how many of some nodes share its zone, apart from one of them. */

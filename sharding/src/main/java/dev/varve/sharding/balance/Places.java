@@ -11,7 +11,8 @@ import java.util.stream.Collectors;
 
 /**
  * Keeps merges and retired shards out of the way of repairs, as pure functions. A node has one place for each replica.
- * The places beyond the limit for splits are meant for repairs.
+ * The places beyond the limit for splits are meant for repairs. A repair also takes the places of retired replicas,
+ * without waiting for their deletion.
  */
 public final class Places {
 

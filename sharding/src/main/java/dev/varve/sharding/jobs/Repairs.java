@@ -24,6 +24,28 @@ final class Repairs {
                         || !row.voters().stream().allMatch(voter -> picture.runs(row.id(), voter)));
     }
 
+    /** Returns whether a shard has keys, and fewer running replicas than it should have. */
+    static boolean isNeeded(Catalogue.Listed row, Catalogue catalogue, Picture picture) {
+        return !row.isRetired()
+                && row.voters().stream()
+                                .filter(voter -> picture.runs(row.id(), voter))
+                                .count()
+                        < catalogue.replicas();
+    }
+
+    /** Returns how many replicas of a node a merge has retired, or is about to. A repair may take their places. */
+    static int retiringOn(String node, Catalogue catalogue) {
+        return (int) catalogue.rows().stream()
+                .filter(row -> row.isRetired() || isMergePartner(row.id(), catalogue))
+                .filter(row -> catalogue.nodes(row.id()).contains(node))
+                .count();
+    }
+
+    private static boolean isMergePartner(int shard, Catalogue catalogue) {
+        Job job = catalogue.jobOf(shard);
+        return job != null && job.kind() == Job.Kind.MERGE && job.child() != shard;
+    }
+
     /** Returns whether a shard may still write its voters into a child. They must not change meanwhile. */
     static boolean mustWait(int shard, Catalogue catalogue) {
         Job job = catalogue.jobOf(shard);

@@ -258,7 +258,7 @@ public final class RequestCheck {
         }
         NodeReport.Replica leader = agreeingLeader(shard);
         if (to != null) {
-            checkTarget(to, id, leader.report().sizeBytes());
+            checkTarget(to, shard, leader.report().sizeBytes());
         }
         List<String> others =
                 shard.voters().stream().filter(member -> !member.equals(source)).toList();
@@ -330,14 +330,17 @@ public final class RequestCheck {
         }
     }
 
-    private void checkTarget(String to, int shard, long sizeBytes) {
+    private void checkTarget(String to, Catalogue.Listed row, long sizeBytes) {
         NodeReport report = report(to);
-        int replicas = catalogue.replicasOn(to);
+        int shard = row.id();
+        boolean repairs = Repairs.isNeeded(row, catalogue, picture);
+        int replicas = catalogue.replicasOn(to) - (repairs ? Repairs.retiringOn(to, catalogue) : 0);
         if (replicas >= report.replicaLimit()) {
+            String remedy = "Choose another node, or give this one more --memory";
             throw refusal(
                     Kind.BLOCKED,
                     "node '" + to + "' has " + replicas + " replicas, and takes at most " + report.replicaLimit(),
-                    new FullNode(to, catalogue, picture).remedy("Choose another node, or give this one more --memory"));
+                    repairs ? remedy : new FullNode(to, catalogue, picture).remedy(remedy));
         } else if (report.replicas().containsKey(shard)) { // The order to delete it must not meet a member.
             throw later("node '" + to + "' has not deleted its old replica of shard " + shard + " yet"
                     + " (it waits for the ranges that it streams)");

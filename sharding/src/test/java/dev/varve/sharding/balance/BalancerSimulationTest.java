@@ -111,7 +111,7 @@ class BalancerSimulationTest {
     @Test
     void aLostNodeIsReplacedAlthoughRetiredShardsFillTheOthers() {
         for (int lost = 0; lost < 4; lost++) {
-            ModelCluster cluster = fourNodesAfterTwoMerges();
+            ModelCluster cluster = fourNodesAfterTwoMerges(1024 * GIB);
             Node node = List.copyOf(cluster.nodes.values()).get(lost);
             cluster.measure();
             cluster.nodes.values().forEach(each -> each.replicaLimit = each.held);
@@ -123,8 +123,24 @@ class BalancerSimulationTest {
     }
 
     @Test
-    void aRepairNamesTheRetiredShardsThatABackupKeeps() {
-        ModelCluster cluster = fourNodesAfterTwoMerges();
+    void aRepairTakesThePlacesOfRetiredShardsThatCannotBeDeleted() {
+        for (int lost = 0; lost < 4; lost++) {
+            ModelCluster cluster = fourNodesAfterTwoMerges(1024 * GIB);
+            cluster.shards.forEach(shard -> shard.backedUp = shard.isRetired());
+            List.copyOf(cluster.nodes.values()).get(lost).silentSince = cluster.now;
+            settle(cluster);
+            new Limits(cluster).checkStable();
+            assertThat(cluster.shards).filteredOn(Shard::isRetired).hasSize(4);
+            assertThat(cluster.shards)
+                    .filteredOn(shard -> !shard.isRetired())
+                    .hasSize(6)
+                    .allMatch(shard -> shard.running() == 3);
+        }
+    }
+
+    @Test
+    void aRepairWithoutRoomNamesTheRetiredShardsThatABackupKeeps() {
+        ModelCluster cluster = fourNodesAfterTwoMerges(9 * GIB);
         cluster.shards.forEach(shard -> shard.backedUp = shard.isRetired());
         cluster.node("n3").silentSince = cluster.now;
         settle(cluster);
@@ -134,10 +150,10 @@ class BalancerSimulationTest {
     }
 
     /** Each node had as many replicas as splits allow. */
-    private static ModelCluster fourNodesAfterTwoMerges() {
+    private static ModelCluster fourNodesAfterTwoMerges(long diskBytes) {
         ModelCluster cluster = new ModelCluster(3);
         for (int i = 0; i < 4; i++) {
-            cluster.addNode("", 1024 * GIB).replicaLimit = 8;
+            cluster.addNode("", diskBytes).replicaLimit = 8;
         }
         for (int i = 0; i < 8; i++) {
             List<Node> voters = new ArrayList<>(cluster.nodes.values());

@@ -134,6 +134,13 @@ final class Limits {
                 .toList();
     }
 
+    /** A merge of this plan gives its places only to the repairs of the next one. */
+    private long retiredBeforePlan(Node node) {
+        return retiredOn(node).stream()
+                .filter(shard -> !shard.merges() || !groups.contains(shard.id))
+                .count();
+    }
+
     /** Growth may wait for a retired shard without an obstacle. The list of shards says why that one stays. */
     private boolean awaitsDeletion(Shard shard) {
         return shard.voters.stream().anyMatch(node -> !retiredOn(node).isEmpty());
@@ -353,9 +360,11 @@ final class Limits {
     }
 
     private boolean mayTake(Node to, Shard shard, @Nullable Node from, double fullnessMax) {
+        boolean isRepair = !shard.isRetired() && shard.running() < cluster.replicas;
         return to.isUsable()
                 && !shard.voters.contains(to)
-                && to.held < (shard.isRetired() ? to.splitLimit() : to.replicaLimit)
+                && to.held - (isRepair ? retiredBeforePlan(to) : 0)
+                        < (shard.isRetired() ? to.splitLimit() : to.replicaLimit)
                 && to.fullness(shard.bytes()) <= fullnessMax
                 && (from == null || !from.answers() || pairs(changed(shard.voters, from, to)) <= pairs(shard.voters));
     }

@@ -441,6 +441,19 @@ class MergeStepsTest {
     }
 
     @Test
+    void aRepairTakesThePlaceOfARetiredShardWithoutALeader() {
+        finishMerge();
+        scene.replicaLimit = 1;
+        scene.replica("c", 2).leads = false;
+        assertRefused(new Wish.Move(3, "b", "d"), StoreException.Kind.BLOCKED, "has 1 replicas", "the retired shard 2");
+        lose("b");
+        assertThat(plannedMoves()).containsExactly("move shard 3 from b to d");
+        scene.request(new Wish.Move(3, "b", "d"));
+        assertThat(scene.catalogue.replicasOn("d")).isEqualTo(2);
+        assertRefused(new Wish.Move(1, "b", "e"), StoreException.Kind.BLOCKED, "has 1 replicas");
+    }
+
+    @Test
     void aRetiredShardGivesItsTurnToARepair() {
         finishMerge();
         lose("b");
