@@ -5,13 +5,15 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Assumptions;
 
 /** Limits the memory of processes as a container does, with cgroups v1 or v2. Close it after they have ended. */
-final class ControlGroup implements AutoCloseable {
+public final class ControlGroup implements AutoCloseable {
 
     private static final Path ROOT = Path.of("/sys/fs/cgroup");
+    private static final AtomicInteger CREATED = new AtomicInteger();
 
     private final Path directory;
 
@@ -24,10 +26,10 @@ final class ControlGroup implements AutoCloseable {
     }
 
     /** Creates a group, or skips the test if that is impossible. */
-    static ControlGroup withMemory(long bytes) throws IOException {
+    public static ControlGroup withMemory(long bytes) throws IOException {
         boolean v1 = Files.isDirectory(ROOT.resolve("memory"));
         Path directory = (v1 ? ROOT.resolve("memory") : ROOT)
-                .resolve("varve-test-" + ProcessHandle.current().pid());
+                .resolve("varve-test-" + ProcessHandle.current().pid() + "-" + CREATED.incrementAndGet());
         try {
             Files.createDirectory(directory);
         } catch (IOException e) {
@@ -43,14 +45,14 @@ final class ControlGroup implements AutoCloseable {
     }
 
     /** Returns a command that runs the given command in the group. */
-    List<String> inside(List<String> command) {
+    public List<String> inside(List<String> command) {
         Stream<String> enter =
                 Stream.of("sh", "-c", "echo $$ > \"$0/cgroup.procs\" && exec \"$@\"", directory.toString());
         return Stream.concat(enter, command.stream()).toList();
     }
 
     /** Returns the memory of the group that no file backs. The kernel cannot free it without swap. */
-    long anonymousBytes() throws IOException {
+    public long anonymousBytes() throws IOException {
         return Files.readAllLines(directory.resolve("memory.stat")).stream()
                 .filter(line -> line.startsWith(anonymous))
                 .mapToLong(line -> Long.parseLong(line.substring(anonymous.length())))

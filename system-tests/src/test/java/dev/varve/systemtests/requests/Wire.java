@@ -14,10 +14,12 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +29,7 @@ final class Wire implements AutoCloseable {
     /** Of a longer answer, the rest is only counted. */
     private static final int KEPT_BYTES_MAX = 256 << 10;
 
+    private static final int SLICE_BYTES = 256 << 10;
     private static final int PATIENCE_MILLIS = (int) TimeUnit.SECONDS.toMillis(Program.PATIENCE_SECONDS);
 
     private final Socket plain = new Socket();
@@ -35,6 +38,7 @@ final class Wire implements AutoCloseable {
     private final OutputStream out;
     private final StringBuilder kept = new StringBuilder();
     private long bytes;
+    private Duration pause = Duration.ZERO;
 
     /**
      * An answer.
@@ -88,9 +92,21 @@ final class Wire implements AutoCloseable {
         return pieces;
     }
 
+    /** Imitates a slow line from now on, on which each MiB takes this long. */
+    void slowDown(Duration perMebibyte) {
+        pause = perMebibyte;
+    }
+
+    private void pauseFor(int movedBytes) {
+        LockSupport.parkNanos((pause.toNanos() * movedBytes) >> 20);
+    }
+
     void send(List<byte[]> pieces) throws IOException {
         for (byte[] piece : pieces) {
-            out.write(piece);
+            for (int at = 0; at < piece.length; at += SLICE_BYTES) {
+                out.write(piece, at, Math.min(SLICE_BYTES, piece.length - at));
+                pauseFor(Math.min(SLICE_BYTES, piece.length - at));
+            }
         }
         out.flush();
     }
@@ -192,6 +208,7 @@ final class Wire implements AutoCloseable {
                 throw new EOFException("the answer is cut off");
             }
             left -= read;
+            pauseFor(read);
         }
         bytes += length;
     }

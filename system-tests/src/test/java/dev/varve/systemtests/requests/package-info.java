@@ -1,7 +1,7 @@
 /**
- * Three tests of every route and every Redis command: with each kind of user, with large input, and with clients that
- * wait. They share the table {@link dev.varve.systemtests.requests.Requests}, which must have a row for each entry of
- * the server's own tables.
+ * Tests of every route and every Redis command: with each kind of user, with large input, with clients that wait,
+ * and in a flood. They share the table {@link dev.varve.systemtests.requests.Requests}, which must have a row for
+ * each entry of the server's own tables.
  *
  * <p>With {@code -Dvarve.requests.shards} they run on a cluster with shards, whose boundaries lie inside their keys.
  * {@code -Dvarve.rows.only=REGEX} takes the rows that begin with a match.

@@ -1,0 +1,163 @@
+package dev.varve.systemtests.requests;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.systemtests.ClusterProcesses;
+import dev.varve.systemtests.ControlGroup;
+import dev.varve.systemtests.LauncherOptions;
+import dev.varve.systemtests.ServerProcess;
+import dev.varve.systemtests.requests.Wire.Answer;
+import dev.varve.testkit.network.FreePort;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.URI;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One server, or three nodes with shards, as the launcher starts them. Each process has a control group of the size of
+ * its {@code --memory}. The users are "root", "greedy" and "modest".
+ */
+final class FloodServers implements AutoCloseable {
+
+    private static final Pattern OVERFLOW = Pattern.compile("OutOf\\w*Memory|unexpected error");
+
+    /** @param peakBytes the highest sample of anonymous memory since it was last reported */
+    private record Node(ControlGroup group, int redisPort, AtomicLong peakBytes) {}
+
+    private final int mebibytes;
+    private final List<Node> nodes = new ArrayList<>();
+    private final List<ServerProcess> processes = new ArrayList<>();
+    private final Map<String, String> secrets = new ConcurrentHashMap<>();
+    private @Nullable ShardUnrest unrest;
+
+    FloodServers(int mebibytes) {
+        this.mebibytes = mebibytes;
+    }
+
+    void start(Path directory, boolean shards) throws IOException {
+        List<String> names = ClusterProcesses.NAMES;
+        for (int i = 0; i < (shards ? names.size() : 1); i++) {
+            nodes.add(new Node(ControlGroup.withMemory((long) mebibytes << 20), FreePort.find(), new AtomicLong()));
+        }
+        ClusterProcesses cluster = null;
+        if (shards) {
+            cluster = new ClusterProcesses(
+                    directory,
+                    names,
+                    List.of(),
+                    (_, _, port) -> port,
+                    (name, _, line) -> command(nodes.get(names.indexOf(name)), line));
+            names.stream().map(cluster::node).forEach(processes::add);
+            cluster.start().awaitCaughtUp();
+        } else {
+            processes.add(new ServerProcess(directory, line -> command(nodes.getFirst(), line)));
+            processes.getFirst().start();
+        }
+        addUser("root", "{\"admin\":true}");
+        addUser("greedy", "{\"admin\":true}");
+        addUser("modest", "{\"write\":\"modest/\"}");
+        if (cluster != null) {
+            unrest = new ShardUnrest(this, cluster);
+            unrest.start();
+        }
+    }
+
+    private List<String> command(Node node, List<String> line) {
+        Stream<String> own = Stream.of("--memory=" + mebibytes + "MiB", "--resp=127.0.0.1:" + node.redisPort);
+        return node.group.inside(
+                LauncherOptions.command(Stream.concat(line.stream(), own).toList()));
+    }
+
+    private void addUser(String name, String rights) {
+        asRoot("PUT /v1/users/" + name, "{\"rights\":[" + rights + "]}");
+        String created = asRoot("POST /v1/users/" + name + "/secrets", "");
+        secrets.put(name, created.replaceAll("(?s).*\"secret\":\"([^\"]*)\".*", "$1"));
+    }
+
+    /** Repeats a request until it succeeds, and returns the body of the answer. */
+    String asRoot(String line, String body) {
+        Answer answer = new FloodClient(this, "root", 0).send(new Row(Row.Need.ADMIN, line, body), Input.under(""));
+        assertThat(answer.isError()).as("%s: %s", line, answer).isFalse();
+        return answer.body();
+    }
+
+    /** Returns null until the user exists. */
+    @Nullable
+    String secret(String user) {
+        return secrets.get(user);
+    }
+
+    /** Returns the value limit, which the reference gives for this memory. */
+    int valueBytesMax() {
+        return Math.clamp(mebibytes * 3L / 64 / 8 * 8, 8, 64) << 20;
+    }
+
+    int count() {
+        return nodes.size();
+    }
+
+    Wire connect(int node, boolean redis) throws IOException {
+        int index = node % count();
+        return new Wire(
+                redis
+                        ? nodes.get(index).redisPort
+                        : URI.create(processes.get(index).url()).getPort(),
+                null);
+    }
+
+    boolean areAlive() {
+        return processes.stream().allMatch(ServerProcess::isAlive);
+    }
+
+    /** Fails if a process has ended, or has logged an overflow. */
+    void assertSound() {
+        for (ServerProcess process : processes) {
+            String log = process.log().replaceAll("(?m)^\\{\"time\".*\n", ""); // Without the audit log.
+            assertThat(process.isAlive() && !OVERFLOW.matcher(log).find())
+                    .withFailMessage(() -> (process.isAlive() ? "a node has logged an error" : "a node has exited")
+                            + ". The kernel ends a node without a word if it exceeds its control group.\n"
+                            + log.substring(Math.max(0, log.length() - 6000)))
+                    .isTrue();
+        }
+    }
+
+    /** Waits until the shards have had each kind of unrest, and returns how often. */
+    String awaitUnrest() {
+        return Objects.requireNonNull(unrest).awaitEachKind();
+    }
+
+    void sampleMemory() {
+        try {
+            for (Node node : nodes) {
+                node.peakBytes.accumulateAndGet(node.group.anonymousBytes(), Math::max);
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Returns the highest sample of each control group since the last call, in MiB. */
+    List<Long> takePeaks() {
+        return nodes.stream().map(node -> node.peakBytes.getAndSet(0) >> 20).toList();
+    }
+
+    @Override
+    public void close() throws IOException {
+        if (unrest != null) {
+            unrest.stop();
+        }
+        processes.forEach(ServerProcess::close);
+        for (Node node : nodes) {
+            node.group.close();
+        }
+    }
+}
