@@ -144,9 +144,9 @@ class SentinelTest {
             CompletableFuture<Void> first = start(cluster, "a"); // It waits for the others.
             try {
                 HttpCluster.until("the port is open", () -> isLoading(port));
-                for (String line : List.of(
-                        "SENTINEL MASTERS", "AUTH secret", "HELLO 3 AUTH default secret", "CLIENT SETNAME worker")) {
+                for (String line : List.of("SENTINEL MASTERS", "AUTH secret", "HELLO 3 AUTH default secret")) {
                     try (RedisSocket client = new RedisSocket(port)) {
+                        assertThat(call(client, "CLIENT SETNAME worker")).isEqualTo("+OK");
                         assertThatThrownBy(() -> call(client, line), line).hasCauseInstanceOf(EOFException.class);
                     }
                 }

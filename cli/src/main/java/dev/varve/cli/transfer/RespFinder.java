@@ -160,9 +160,13 @@ final class RespFinder implements Port.Opener {
             Object info = redis.ask("INFO", "server");
             if (info instanceof Refusal refusal) {
                 throw new IOException(refusal.message());
-            } else if (!(info instanceof byte[] text
-                    && new String(text, UTF_8).contains(RespStatus.INFO_FIELD + ":" + incarnation + "\r\n"))) {
-                throw new IOException("another store answers there");
+            }
+            String text = info instanceof byte[] bytes ? new String(bytes, UTF_8) : "";
+            if (!text.contains(RespStatus.INFO_FIELD + ":" + incarnation + "\r\n")) {
+                throw new IOException(
+                        text.contains(RespStatus.INFO_FIELD)
+                                ? "another store answers there"
+                                : "the server is starting");
             }
             return redis;
         } catch (IOException | RuntimeException e) {

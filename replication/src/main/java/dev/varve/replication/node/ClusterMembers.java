@@ -293,6 +293,16 @@ final class ClusterMembers {
                         + ". Deletes go on; free some space there";
     }
 
+    /** See {@link ServedStore#isCatchingUp}. */
+    boolean isCatchingUp(BooleanSupplier shardHasLeader) {
+        if (replica.failure() != null || joining.refusal() != null || replica.waitsForSpace()) {
+            return false;
+        } else if (fetcher.progress() != null) {
+            return true;
+        }
+        return checkCatchUp() != null && (replica.leader() != null || !shardHasLeader.getAsBoolean());
+    }
+
     /** Compares this node with the leader. Returns what it still lacks after its start; null once it has caught up. */
     private @Nullable String checkCatchUp() {
         if (initialCatchUp.isComplete()) {

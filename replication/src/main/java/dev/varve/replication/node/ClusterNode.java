@@ -354,6 +354,11 @@ public final class ClusterNode implements ServedStore {
     }
 
     @Override
+    public boolean isCatchingUp() {
+        return replica.members().isCatchingUp(host::knowsLeader) || host.isCatchingUp();
+    }
+
+    @Override
     public boolean isMember() {
         return replica.members().isMember();
     }

@@ -79,6 +79,14 @@ public interface ServedStore extends AutoCloseable {
     @Nullable
     String unready();
 
+    /**
+     * Returns whether this node is {@linkplain #unready not ready} only because it lacks data of the others.
+     * That ends by itself once it reaches a leader, unlike a failure or a full disk.
+     */
+    default boolean isCatchingUp() {
+        return false;
+    }
+
     /** Returns false if this node knows that it is no member of its cluster, as after its removal. */
     default boolean isMember() {
         return true;

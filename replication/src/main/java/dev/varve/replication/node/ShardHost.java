@@ -781,6 +781,11 @@ public final class ShardHost {
                 : "the node waits for the leader of the root to log the time";
     }
 
+    /** See {@link ServedStore#isCatchingUp}. */
+    boolean isCatchingUp() {
+        return unready() != null && !starting.hasFailures();
+    }
+
     /** Hands over all groups that this node leads, in parallel, and waits for the transfers. */
     void stepAside(ReplicatedStore rootReplica) {
         List<Runnable> transfers = running().stream()

@@ -52,6 +52,7 @@ final class StartingReplicas {
 
     private volatile @Nullable String unready = "the node is catching up after its start, and checks its shards";
     private volatile boolean done;
+    private volatile boolean hasFailures;
 
     /** The node must have the present catalogue. The first look chooses the shards. */
     void look(Shards shards) {
@@ -72,6 +73,7 @@ final class StartingReplicas {
                 }
             }
             unready = words(behind, failed);
+            hasFailures = !failed.isEmpty();
             if (awaited.isEmpty()) {
                 done = true;
             }
@@ -120,6 +122,11 @@ final class StartingReplicas {
 
     boolean isDone() {
         return done;
+    }
+
+    /** Returns whether the node waits for a replica that has failed. */
+    boolean hasFailures() {
+        return hasFailures;
     }
 
     /** Returns why the node is not ready, or null. */

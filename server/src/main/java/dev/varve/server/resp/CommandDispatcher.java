@@ -17,12 +17,25 @@ import org.jspecify.annotations.Nullable;
  */
 final class CommandDispatcher {
 
+    /** A command that has changed nothing, and its error. */
+    private record Failed(
+            Request request,
+            RespCommand command,
+            Arguments arguments,
+            @Nullable Problem problem,
+            String error) {}
+
     private final RespConnection connection;
 
     /** The previous command and its name, which the decoder repeats if the client does. */
     private byte @Nullable [] lastName;
 
     private @Nullable RespCommand lastCommand;
+
+    /** The command that {@linkplain WhileLoading waits for the store}, or null. No later command is read meanwhile. */
+    private @Nullable Failed waiting;
+
+    private long waitEndsNanos;
 
     CommandDispatcher(RespConnection connection) {
         this.connection = connection;
@@ -35,7 +48,6 @@ final class CommandDispatcher {
      */
     void dispatch(CommandDecoder decoder, @Nullable SetUpload upload) {
         Session session = connection.session();
-        CommandQueue queue = connection.queue();
         byte[][] all = decoder.take();
         Arguments arguments = new Arguments(all, session.database());
         RespCommand command = decoder.isDropped() ? null : find(all[0]);
@@ -54,7 +66,6 @@ final class CommandDispatcher {
             connection.abort();
             return;
         }
-        boolean accepted = false;
         try {
             if (decoder.isDropped()) {
                 String tooLarge = connection
@@ -66,8 +77,21 @@ final class CommandDispatcher {
                 throw UnknownCommands.refusal(arguments);
             }
             command.check(arguments);
+        } catch (CommandException e) {
+            discard(false, e.reply());
+            connection.answer(request, out -> out.error(e.reply()));
+            dispatched(command);
+            return;
+        }
+        run(request, command, arguments, upload);
+    }
+
+    private void run(Request request, RespCommand command, Arguments arguments, @Nullable SetUpload upload) {
+        CommandQueue queue = connection.queue();
+        boolean accepted = false;
+        try {
             if (!command.isOpen()) {
-                requireUser(request);
+                requireUser(request, command, arguments);
             }
             accepted = true;
             connection.server().monitors().show(connection, arguments);
@@ -82,26 +106,68 @@ final class CommandDispatcher {
                 command.handler().handle(connection, request, arguments);
             }
         } catch (CommandException e) {
-            discard(accepted, e.reply());
             Problem problem = e.needsLogin() ? new Problem(ErrorCode.UNAUTHENTICATED, e.reply(), "") : null;
-            refuse(request, arguments, problem, e.reply());
+            fail(new Failed(request, command, arguments, problem, e.reply()), accepted);
         } catch (ServiceException e) {
-            discard(accepted, Errors.text(e));
-            refuse(request, arguments, Errors.problem(e), Errors.text(e));
+            fail(new Failed(request, command, arguments, Errors.problem(e), Errors.text(e)), accepted);
         }
+        if (waiting == null) {
+            dispatched(command);
+        }
+    }
+
+    private void dispatched(@Nullable RespCommand command) {
         TrackingClient tracking = connection.tracking();
         if (tracking != null && command != null) {
             tracking.dispatched(command);
         }
     }
 
-    private void refuse(Request request, Arguments arguments, @Nullable Problem problem, String error) {
-        if (Sentinel.hangsUp(request.command(), arguments, error)
-                && !connection.burst().hasWrites()) {
-            connection.takeNoMore();
-            connection.answer(request, problem, _ -> {});
+    private void fail(Failed failed, boolean accepted) {
+        // Before a command is accepted, and in a login, LOADING can only mean that the users are unknown.
+        boolean lacksUsers = failed.error.startsWith(Errors.LOADING) && (!accepted || failed.command.isOpen());
+        long nanos =
+                lacksUsers ? WhileLoading.of(failed.command, failed.arguments).waitNanos(connection.requestNanos()) : 0;
+        if (nanos > 0) {
+            waiting = failed;
+            waitEndsNanos = failed.request.startNanos() + nanos;
         } else {
-            connection.answer(request, problem, out -> out.error(error));
+            discard(accepted, failed.error);
+            refuse(failed, Sentinel.hangsUp(failed.command.name(), failed.error));
+        }
+    }
+
+    /** Runs or ends the command that waits for the store. Called some times a second. */
+    void tick(long now) {
+        Failed failed = waiting;
+        if (failed == null) {
+            return;
+        }
+        // A client that has left may send the command again on another connection.
+        boolean isGivenUp =
+                connection.clientLeft() || connection.loop().network().draining();
+        if (!isGivenUp && !connection.server().awaitsUsers()) {
+            waiting = null;
+            Request old = failed.request;
+            Request request =
+                    connection.newRequest(old.kind(), old.command(), old.key(), old.sizeBytes(), old.silent());
+            connection.reader().handles(request);
+            run(request, failed.command, failed.arguments, null);
+            connection.reader().advance();
+        } else if (isGivenUp || now - waitEndsNanos > 0) {
+            waiting = null;
+            discard(false, failed.error);
+            refuse(failed, true);
+        }
+    }
+
+    private void refuse(Failed failed, boolean hangsUp) {
+        if (hangsUp && !connection.burst().hasWrites()) {
+            connection.takeNoMore();
+            connection.answer(failed.request, failed.problem, _ -> {});
+        } else {
+            String error = failed.error;
+            connection.answer(failed.request, failed.problem, out -> out.error(error));
         }
     }
 
@@ -123,9 +189,13 @@ final class CommandDispatcher {
     }
 
     /** Refuses a command if the client has no rights. A connection whose user is gone is closed. */
-    private void requireUser(Request request) {
-        if (connection.server().awaited() != null) {
-            throw new CommandException("LOADING " + connection.server().awaited());
+    private void requireUser(Request request, RespCommand command, Arguments arguments) {
+        String awaited = connection.server().awaited();
+        if (awaited != null) {
+            if (WhileLoading.of(command, arguments) == WhileLoading.ANSWERED) {
+                return;
+            }
+            throw new CommandException(Errors.LOADING + awaited);
         }
         Caller caller;
         try {
@@ -133,6 +203,9 @@ final class CommandDispatcher {
         } catch (ServiceException e) {
             if (e.kind() == ServiceException.Kind.UNAUTHENTICATED) {
                 connection.takeNoMore();
+            } else if (e.kind() == ServiceException.Kind.NOT_READY
+                    && WhileLoading.of(command, arguments) == WhileLoading.ANSWERED) {
+                return;
             }
             throw e;
         }

@@ -92,6 +92,7 @@ final class CommandReader extends Intake {
 
     /** Called some times a second. */
     void tick(long now) {
+        dispatcher.tick(now);
         if (refusal != null
                 && (now - refusedNanos > REFUSAL_NANOS
                         || connection.loop().network().draining())) {

@@ -31,8 +31,9 @@ final class ConnectionCommands {
     }
 
     private static void login(RespConnection connection, String secret) {
-        if (connection.server().awaited() != null) {
-            throw new CommandException("LOADING " + connection.server().awaited());
+        String awaited = connection.server().awaited();
+        if (awaited != null) {
+            throw new CommandException(Errors.LOADING + awaited);
         }
         try {
             connection.login().login(secret);
@@ -69,7 +70,7 @@ final class ConnectionCommands {
         if (secret != null) {
             login(connection, secret);
         }
-        if (connection.login().isStranger()) {
+        if (!connection.server().awaitsUsers() && connection.login().isStranger()) {
             throw CommandException.unauthenticated(NOT_LOGGED_IN);
         }
         String redisVersion = connection.server().redisVersion();

@@ -25,7 +25,7 @@ public final class RespListener {
     private final Port port;
     private final String advertised;
 
-    /** Binds the port. Commands get {@code LOADING} until {@link #serve} is called. */
+    /** Binds the port. Until {@link #serve} is called, commands follow {@link WhileLoading}. */
     public RespListener(
             EventLoops loops,
             InetSocketAddress address,

@@ -340,6 +340,13 @@ final class RespServer extends PortContext {
         return options.cluster() && known != null && known.isMaster();
     }
 
+    /** A node notices that it has caught up only when it is asked. Its first client must not be the first to ask. */
+    private void awaitCatchUp(ClusterAdmin admin) {
+        if (admin.isCatchingUp()) {
+            loops.later(() -> awaitCatchUp(admin), Sentinel.LOOK_MILLIS);
+        }
+    }
+
     /** Starts to follow the leader, and to answer the other nodes' questions about this port and its clients. */
     void join(Services services, String address) {
         Sentinel following = new Sentinel(
@@ -350,6 +357,7 @@ final class RespServer extends PortContext {
                         services.waits().channels().announce(SWITCH_MASTER, message.getBytes(StandardCharsets.UTF_8)));
         sentinel = following;
         loops.repeat(following::look, Sentinel.LOOK_MILLIS);
+        awaitCatchUp(services.admin());
         loops.repeat(() -> nodeCounts.sample(loops.network().now()), NodeCounts.SAMPLE_MILLIS);
         services.admin().questions().answer(Topic.CONNECTIONS, question -> Clients.answer(loops, question));
     }

@@ -91,15 +91,10 @@ final class Sentinel {
 
     /**
      * Returns whether to close the connection in place of an error. After {@code -LOADING} from one sentinel, redis-rb
-     * and Predis give up; after a lost connection, they ask the next one. A login and
-     * {@code CLIENT SETNAME} may precede {@code SENTINEL}.
+     * and Predis give up; after a lost connection, they ask the next one.
      */
-    static boolean hangsUp(String command, Arguments arguments, String error) {
-        return error.startsWith("LOADING ")
-                && (List.of("sentinel", "auth", "hello").contains(command)
-                        || (command.equals("client")
-                                && arguments.size() > 1
-                                && arguments.text(1).equalsIgnoreCase("setname")));
+    static boolean hangsUp(String command, String error) {
+        return command.equals("sentinel") && error.startsWith(Errors.LOADING);
     }
 
     /** Follows the leader. Called by one thread, every {@value #LOOK_MILLIS} ms. */

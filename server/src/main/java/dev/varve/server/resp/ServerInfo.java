@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 
 /** The command {@code INFO}. A field that Varve cannot measure is absent. */
 final class ServerInfo {
@@ -49,7 +50,9 @@ final class ServerInfo {
 
     static void info(RespConnection connection, Request request, Arguments arguments) {
         Set<Section> asked = asked(arguments);
-        if (countsKeys(connection, asked)) {
+        if (isLoading(connection)) {
+            connection.plans().run(request, whileLoading(connection.server(), asked));
+        } else if (countsKeys(connection, asked)) {
             KeyspaceInfo.answer(connection, request, asked.size() == 1, keyspace -> {
                 Plan plan = info(connection, asked, keyspace);
                 return out -> plan.reply().write(List.of(), connection.server()::now, out);
@@ -65,7 +68,7 @@ final class ServerInfo {
      */
     static boolean countsAndQueues(
             RespConnection connection, Request request, RespCommand command, Arguments arguments) {
-        if (!command.name().equals("info") || !countsKeys(connection, asked(arguments))) {
+        if (!command.name().equals("info") || isLoading(connection) || !countsKeys(connection, asked(arguments))) {
             return false;
         }
         KeyspaceInfo.answer(connection, request, false, _ -> {
@@ -81,7 +84,27 @@ final class ServerInfo {
 
     static Plan infoInTransaction(RespConnection connection, Arguments arguments) {
         Set<Section> asked = asked(arguments);
-        return info(connection, asked, countsKeys(connection, asked) ? KeyspaceInfo.last(connection) : "");
+        return isLoading(connection)
+                ? whileLoading(connection.server(), asked)
+                : info(connection, asked, countsKeys(connection, asked) ? KeyspaceInfo.last(connection) : "");
+    }
+
+    /** Clients such as ioredis hold their commands back while this is true. Stale reads need no catching up. */
+    private static boolean isLoading(RespConnection connection) {
+        RespServer server = connection.server();
+        return server.awaited() != null
+                || (server.awaitsUsers() && connection.login().isStranger()) // The admin secret needs no users.
+                || (!connection.session().readsOwnCopy() && server.admin().isCatchingUp());
+    }
+
+    /** Uses no store, and shows only what {@code HELLO} shows: the client may have no rights. */
+    private static Plan whileLoading(RespServer server, Set<Section> asked) {
+        return sections(asked, section -> switch (section) {
+            case SERVER -> lines("redis_version:" + server.redisVersion(), "redis_mode:" + server.mode());
+            case PERSISTENCE -> lines("loading:1", "async_loading:0", "aof_enabled:1");
+            case REPLICATION -> lines("role:master");
+            default -> facts(section, server);
+        });
     }
 
     private static boolean countsKeys(RespConnection connection, Set<Section> asked) {
@@ -107,11 +130,17 @@ final class ServerInfo {
 
     private static Plan info(RespConnection connection, Set<Section> asked, String keyspace) {
         boolean monitors = connection.login().caller().has(Permission.MONITOR);
+        return sections(
+                asked,
+                section -> (section == Section.KEYSPACE ? keyspace : facts(section, connection.server()))
+                        + (monitors ? figures(section, connection) : ""));
+    }
+
+    private static Plan sections(Set<Section> asked, Function<Section, String> lines) {
         StringBuilder text = new StringBuilder();
         for (Section section : asked) {
             text.append(text.isEmpty() ? "# " : "\r\n# ").append(section.title).append("\r\n");
-            text.append(section == Section.KEYSPACE ? keyspace : facts(section, connection.server()));
-            text.append(monitors ? figures(section, connection) : "");
+            text.append(lines.apply(section));
         }
         return Plan.reply(out -> out.verbatim(text.toString()));
     }

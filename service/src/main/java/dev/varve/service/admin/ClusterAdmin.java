@@ -105,6 +105,15 @@ public final class ClusterAdmin {
         return libraries;
     }
 
+    /** See {@link ServedStore#isCatchingUp}. */
+    public boolean isCatchingUp() {
+        try {
+            return served.isCatchingUp();
+        } catch (StoreException e) { // Another store replaces this one.
+            return true;
+        }
+    }
+
     /** Why clients should use another node now; null if this node takes reads and writes. */
     public @Nullable ServiceException unready() {
         String reason = served.unready();
