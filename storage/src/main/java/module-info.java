@@ -25,6 +25,15 @@ module dev.varve.storage {
             dev.varve.sharding,
             dev.varve.testkit,
             dev.varve.transfer;
+    exports dev.varve.storage.memory to
+            dev.varve.backup,
+            dev.varve.commands,
+            dev.varve.redis,
+            dev.varve.replication,
+            dev.varve.server,
+            dev.varve.service,
+            dev.varve.sharding,
+            dev.varve.testkit;
     exports dev.varve.storage.format to
             dev.varve.backup,
             dev.varve.bench,

@@ -27,7 +27,8 @@ final class ReservingFileSystem implements FileSystem {
                 environment.wallClock(),
                 environment.random(),
                 environment.heapBytes(),
-                environment.witness());
+                environment.witness(),
+                environment.allocator());
     }
 
     @Override

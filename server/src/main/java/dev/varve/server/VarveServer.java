@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.commands.users.Right;
@@ -22,6 +23,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.memory.Allocator;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.net.InetSocketAddress;
@@ -53,6 +55,12 @@ import org.slf4j.LoggerFactory;
  * }</pre>
  */
 public final class VarveServer implements AutoCloseable {
+
+    /** The allocator assumes at least this heap. */
+    private static final long HEAP_BYTES_MIN = 32 << 20;
+
+    /** The reserve of the node has room for the largest value, and for smaller entries beside it. */
+    private static final long RESERVE_MARGIN_BYTES = 4 << 20;
 
     private static final Logger logger = LoggerFactory.getLogger(VarveServer.class);
 
@@ -122,8 +130,8 @@ public final class VarveServer implements AutoCloseable {
         return start(options, environment, () -> {}, level -> {});
     }
 
-    private static VarveServer start(
-            ServerOptions options, Environment environment, Runnable onLive, IntConsumer levels) {
+    private static VarveServer start(ServerOptions options, Environment given, Runnable onLive, IntConsumer levels) {
+        Environment environment = given.with(allocator(options, given.heapBytes()));
         // A wrong address is reported before any file is read.
         var _ = StartupChecks.clientAddress(options, "--http", options.httpHost(), options.httpPort());
         CertificateWatch certificates = new CertificateWatch(options, environment.wallClock());
@@ -177,6 +185,17 @@ public final class VarveServer implements AutoCloseable {
             }
             throw e;
         }
+    }
+
+    /** Creates the allocator of this node. The largest value must fit, even if the heap is too small. */
+    private static Allocator allocator(ServerOptions options, long heapBytes) {
+        ValueLimits limits = options.valueLimits();
+        int largest = Math.max(limits.valueBytesMax(), limits.writeBytesMax());
+        long leastBytes = Math.max(HEAP_BYTES_MIN, Math.max(8L * largest, 12L * limits.writeBytesMax()));
+        return new Allocator(
+                Math.max(heapBytes, leastBytes),
+                Allocator.sizeOf(largest) + RESERVE_MARGIN_BYTES,
+                task -> Thread.ofVirtual().name("varve-memory").start(task));
     }
 
     /** Creates what runs the Redis commands and the scripts of this node. */

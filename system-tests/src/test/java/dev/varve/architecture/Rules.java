@@ -59,6 +59,7 @@ final class Rules {
     private static final Map<String, List<String>> LAYERS = Map.of(
             "storage",
             List.of(
+                    "memory",
                     "io",
                     "format",
                     "log",
@@ -92,7 +93,7 @@ final class Rules {
 
     /** What protocols may use below the service: the words of a command, but neither the sequencer nor a store. */
     private static final String VOCABULARY =
-            "dev\\.varve\\.(commands\\.(events\\..*|functions\\..*|operations\\..*|sharing\\..*|Write|WaitObserver.*|Consistency)|storage\\.(Durability|KeyRange))";
+            "dev\\.varve\\.(commands\\.(events\\..*|functions\\..*|operations\\..*|sharing\\..*|Write|WaitObserver.*|Consistency)|storage\\.(Durability|KeyRange|memory\\..*))";
 
     /** The ports for clients and the port for nodes have the same kind of event loop. */
     private static final String EVENT_LOOP = "dev\\.varve\\.replication\\.transport\\.RestingIoHandler";

@@ -1,6 +1,8 @@
 package dev.varve.commands.sharing;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -25,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  *       half of what is free in the reserve. So a tenant who fills the capacity gets none of it, and each tenant leaves
  *       some for the next.
  * </ul>
+ *
+ * <p>A budget of bytes decides who is next, and may leave the count of the node's memory to the allocator: see
+ * {@link #chargeTo}.
  *
  * <p>The budget never takes anything back. An owner that can do so, such as a cache, asks for the {@link #heaviest}
  * tenant. Thread-safe. Callbacks run without the lock.
@@ -109,6 +114,9 @@ public final class FairBudget {
     /** The sum of both parts. Written under the lock. */
     private volatile long used;
 
+    @GuardedBy("this")
+    private @Nullable BudgetAccount memory;
+
     private volatile LongPredicate hasRoom = _ -> true;
     private volatile LongSupplier lasting = () -> 0;
 
@@ -131,6 +139,17 @@ public final class FairBudget {
     /** What all tenants hold together. */
     public long used() {
         return used;
+    }
+
+    /**
+     * Lets this unused budget charge its bytes to the node's allocator. The capacity is then granted only if the
+     * allocator has the memory, and a callback may run on the allocator's thread. The reserve is counted there, but
+     * never refused.
+     */
+    @SuppressWarnings("exports") // Only modules that may use the allocator call it.
+    public synchronized FairBudget chargeTo(Allocator allocator, Purpose purpose) {
+        memory = new BudgetAccount(allocator, purpose, this::retry);
+        return this;
     }
 
     /**
@@ -187,7 +206,7 @@ public final class FairBudget {
     /** Takes an amount if that needs no wait. Returns whether it did. */
     public synchronized boolean tryTake(Tenant tenant, long amount) {
         Account account = account(tenant);
-        return (waiting == 0 && takeInTurn(account, amount))
+        return (waiting == 0 && takeInTurn(account, amount, false))
                 || (account.waiters.isEmpty() && takeOfReserve(account, amount));
     }
 
@@ -197,7 +216,9 @@ public final class FairBudget {
      */
     public synchronized boolean tryOverdraw(Tenant tenant, long amount, long overdraft) {
         Account account = account(tenant);
-        return takeOfCapacity(account, amount, capacity + overdraft) || takeOfReserve(account, amount);
+        boolean fits = amount <= capacity + overdraft - usedOfCapacity
+                && (memory == null || memory.tryCover(used + amount, true));
+        return takeOfCapacity(account, amount, fits) || takeOfReserve(account, amount);
     }
 
     /** Counts an amount that is in use already, whether it fits or not. */
@@ -208,7 +229,7 @@ public final class FairBudget {
     /**
      * Takes an amount as soon as it is the tenant's turn. A tenant's own requests are served in their order.
      *
-     * @param amount at most the capacity
+     * @param amount an amount beyond the capacity is granted when at most an eighth of that is used
      * @param granted runs when the amount is taken: within this call, or on a thread that releases. It must be quick
      */
     public Waiter await(Tenant tenant, long amount, Runnable granted) {
@@ -294,17 +315,27 @@ public final class FairBudget {
     }
 
     @GuardedBy("this")
-    private boolean takeInTurn(Account account, long amount) {
-        if (used <= lasting.getAsLong()) {
-            return takeOfCapacity(account, amount, capacity + usedOfCapacity);
+    private boolean takeInTurn(Account account, long amount, boolean waits) {
+        boolean fits;
+        if (amount > capacity) {
+            fits = waits && used - lasting.getAsLong() <= capacity / 8;
+        } else {
+            fits = used <= lasting.getAsLong()
+                    || (amount <= capacity - usedOfCapacity
+                            && (amount <= capacity / 4 - usedOfCapacity
+                                    || usedOfCapacity == 0
+                                    || hasRoom.test(amount)));
         }
-        return (amount <= capacity / 4 - usedOfCapacity || usedOfCapacity == 0 || hasRoom.test(amount))
-                && takeOfCapacity(account, amount, capacity);
+        if (memory != null && fits) {
+            fits = waits ? memory.coverOrAwait(used + amount, amount) : memory.tryCover(used + amount, false);
+        } else if (memory != null && waits) {
+            memory.endWait();
+        }
+        return takeOfCapacity(account, amount, fits);
     }
 
     @GuardedBy("this")
-    private boolean takeOfCapacity(Account account, long amount, long bound) {
-        boolean fits = amount <= bound - usedOfCapacity;
+    private boolean takeOfCapacity(Account account, long amount, boolean fits) {
         if (fits) {
             add(account, amount, false);
         }
@@ -331,6 +362,9 @@ public final class FairBudget {
             usedOfCapacity += amount;
         }
         used = usedOfCapacity + usedOfReserve;
+        if (memory != null) {
+            memory.settle(used);
+        }
         if (queued) {
             queue.add(account);
         }
@@ -343,7 +377,7 @@ public final class FairBudget {
         while (!queue.isEmpty()) {
             Account next = queue.first();
             long amount = next.waiters.getFirst().amount;
-            if (!takeInTurn(next, amount) && !takeOfReserve(next, amount)) {
+            if (!takeInTurn(next, amount, true) && !takeOfReserve(next, amount)) {
                 next = changed;
                 if (next.waiters.isEmpty() || !takeOfReserve(next, next.waiters.getFirst().amount)) {
                     break;
@@ -351,6 +385,12 @@ public final class FairBudget {
             }
             served.add(next.waiters.getFirst());
             dequeue(served.getLast());
+        }
+        if (memory != null) {
+            if (queue.isEmpty()) {
+                memory.endWait();
+            }
+            memory.settle(used);
         }
         return served;
     }

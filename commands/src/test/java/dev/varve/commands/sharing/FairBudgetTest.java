@@ -3,8 +3,13 @@ package dev.varve.commands.sharing;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
 import org.junit.jupiter.api.Test;
 
 class FairBudgetTest {
@@ -233,5 +238,63 @@ class FairBudgetTest {
         assertThat(budget.held(ANN)).isEqualTo(7);
         assertThat(budget.used()).isEqualTo(7);
         assertThatThrownBy(() -> budget.release(BOB, 1)).isInstanceOf(IllegalStateException.class);
+    }
+
+    @Test
+    void aBudgetOfBytesWaitsForTheAllocatorAndKeepsItsPlaceThere() {
+        long mib = 1 << 20;
+        Queue<Runnable> wakeUps = new ArrayDeque<>();
+        Allocator allocator = new Allocator(160 * mib, 50 * mib, wakeUps::add);
+        FairBudget bytes = new FairBudget(40 * mib, 4 * mib).chargeTo(allocator, Purpose.WORK);
+        Account other = allocator.open(Purpose.WORK);
+        other.charge(60 * mib);
+        List<String> granted = new ArrayList<>();
+
+        assertThat(bytes.tryTake(Tenant.user("a"), 20 * mib)).isFalse();
+        bytes.await(Tenant.user("a"), 20 * mib, () -> granted.add("a"));
+        assertThat(bytes.tryTake(Tenant.user("modest"), mib)).isTrue();
+        assertThat(allocator.usedBytes(Purpose.WORK)).isEqualTo(61 * mib);
+        assertThat(other.tryCharge(mib)).isFalse();
+
+        other.close();
+        wakeUps.remove().run();
+
+        assertThat(granted).containsExactly("a");
+        assertThat(allocator.usedBytes(Purpose.WORK)).isEqualTo(21 * mib);
+        bytes.release(Tenant.user("a"), 20 * mib);
+        bytes.release(Tenant.user("modest"), mib);
+        assertThat(allocator.usedBytes(Purpose.WORK)).isZero();
+    }
+
+    @Test
+    void aCancelledWaitLeavesTheAllocatorAndSmallAmountsNeverReachIt() {
+        long mib = 1 << 20;
+        Allocator allocator = new Allocator(160 * mib, 50 * mib, _ -> {});
+        FairBudget bytes = new FairBudget(40 * mib, 0).chargeTo(allocator, Purpose.WORK);
+        allocator.open(Purpose.WORK).charge(70 * mib);
+
+        assertThat(bytes.tryTake(Tenant.SYSTEM, 100_000)).isTrue();
+        assertThat(bytes.tryOverdraw(Tenant.SYSTEM, mib, 0)).isFalse();
+        FairBudget.Waiter waiter = bytes.await(Tenant.SYSTEM, mib, () -> {});
+        assertThat(allocator.waiting()).isOne();
+        assertThat(bytes.cancel(waiter)).isTrue();
+
+        assertThat(allocator.waiting()).isZero();
+        assertThat(allocator.usedBytes(Purpose.WORK)).isEqualTo(70 * mib);
+    }
+
+    @Test
+    void anAmountBeyondTheCapacityWaitsUntilItIsAlmostAlone() {
+        FairBudget bytes = new FairBudget(80, 0);
+        List<String> granted = new ArrayList<>();
+        assertThat(bytes.tryTake(Tenant.user("a"), 100)).isFalse();
+        bytes.charge(Tenant.user("b"), 11);
+
+        bytes.await(Tenant.user("a"), 100, () -> granted.add("a"));
+        assertThat(granted).isEmpty();
+        bytes.release(Tenant.user("b"), 1);
+
+        assertThat(granted).containsExactly("a");
+        assertThat(bytes.used()).isEqualTo(110);
     }
 }

@@ -69,8 +69,9 @@ public final class StagedStore implements Closeable {
     public static StagedStore empty(StagedDirectories directories, int shard, Environment machine, long timeMicros)
             throws IOException {
         InstantSource clock = InstantSource.fixed(Instant.EPOCH.plus(timeMicros, ChronoUnit.MICROS));
-        Environment environment =
-                new Environment(machine.files(), machine.ticker(), clock, machine.random(), machine.heapBytes());
+        Environment environment = new Environment(
+                        machine.files(), machine.ticker(), clock, machine.random(), machine.heapBytes())
+                .with(machine.allocator());
         StoreDirectory directory = StoreDirectory.open(environment, directories.newCopy(shard), null);
         return new StagedStore(directories, shard, StoreRestore.open(directory, SIZES), null);
     }

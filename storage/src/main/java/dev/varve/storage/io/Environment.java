@@ -1,5 +1,6 @@
 package dev.varve.storage.io;
 
+import dev.varve.storage.memory.Allocator;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -16,6 +17,7 @@ import java.util.random.RandomGenerator;
  * @param random the source of identities, which must differ between stores
  * @param heapBytes the memory budget: the part of the heap from which the store and its replica derive their limits
  * @param witness lets tests see the decisions of a replica
+ * @param allocator counts the large buffers of the node. Only a server's allocator has a limit
  */
 public record Environment(
         FileSystem files,
@@ -23,7 +25,19 @@ public record Environment(
         InstantSource wallClock,
         RandomGenerator random,
         long heapBytes,
-        Witness witness) {
+        Witness witness,
+        Allocator allocator) {
+
+    /** Creates an environment whose allocator refuses nothing. */
+    public Environment(
+            FileSystem files,
+            Ticker ticker,
+            InstantSource wallClock,
+            RandomGenerator random,
+            long heapBytes,
+            Witness witness) {
+        this(files, ticker, wallClock, random, heapBytes, witness, Allocator.unlimited());
+    }
 
     /** Creates an environment without a witness. */
     public Environment(
@@ -37,7 +51,12 @@ public record Environment(
     }
 
     public Environment witnessedBy(Witness other) {
-        return new Environment(files, ticker, wallClock, random, heapBytes, other);
+        return new Environment(files, ticker, wallClock, random, heapBytes, other, allocator);
+    }
+
+    /** Returns this environment with another allocator. */
+    public Environment with(Allocator other) {
+        return new Environment(files, ticker, wallClock, random, heapBytes, witness, other);
     }
 
     /** Returns the time of day in microseconds since 1970. */

@@ -1,0 +1,290 @@
+package dev.varve.storage.memory;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.SequencedSet;
+import java.util.concurrent.Executor;
+
+/**
+ * The one counter of a node's large buffers. Memory is charged to an {@link Account} before it is allocated. The heap
+ * is divided like this:
+ *
+ * <pre>
+ * |&lt;----------------------- capacity: 3/4 ----------------------&gt;|
+ * |&lt;--------------------- clients ---------------------&gt;|         |
+ * | REQUEST: at most 4/9 | WORK: the rest, and all that  | reserve | TRANSFER: | small objects,
+ * |                      | requests leave                | of NODE | 1/16      | and garbage
+ * </pre>
+ *
+ * <p>So each {@link Purpose} has a <em>sure part</em>, which earlier purposes cannot take. A wait for at most that part
+ * ends when other work of the same purpose ends. The accounts of a purpose are served in order. Only one that wants
+ * more than the sure part lets later ones pass, since these may hold what it waits for.
+ *
+ * <p>A limit must not stop all work of its purpose. So a lone account may exceed the part of transfers, of requests, or
+ * of direct buffers. And the node's own work always goes on: its first account is served even beyond the capacity.
+ *
+ * <p>Thread-safe. The lock is a leaf: no other code runs under it, so callers may hold any lock.
+ */
+@SuppressWarnings("EnumOrdinal") // The ordinals index an array, and are never stored.
+public final class Allocator {
+
+    /** A single buffer below this size needs no account, if a limit bounds the number of such buffers. */
+    public static final int LARGE_BYTES = 256 << 10;
+
+    /** The smallest region of G1. An object of half that size or more gets whole regions. */
+    private static final int REGION_BYTES = 1 << 20;
+
+    private static final int ARRAY_HEADER_BYTES = 16;
+
+    /** Sums of such amounts do not overflow. */
+    private static final long UNLIMITED_BYTES = 1L << 56;
+
+    private static final List<Purpose> URGENT_FIRST = List.of(Purpose.values()).reversed();
+
+    private final long capacityBytes;
+    private final long clientBytes;
+    private final long requestBytes;
+    private final long transferBytes;
+    private final long directBytes;
+    private final Executor wakeUps;
+
+    @GuardedBy("this")
+    private final long[] held = new long[URGENT_FIRST.size()];
+
+    @GuardedBy("this")
+    private final SequencedSet<Account> waiting = new LinkedHashSet<>();
+
+    /**
+     * Creates the allocator of a node.
+     *
+     * @param reserveBytes what is kept for {@link Purpose#NODE}
+     * @param wakeUps runs the callbacks of waits. It must use another thread, and must not block
+     */
+    public Allocator(long heapBytes, long reserveBytes, Executor wakeUps) {
+        long heap = Math.min(heapBytes, UNLIMITED_BYTES);
+        this.capacityBytes = heap / 4 * 3;
+        if (reserveBytes < 0 || reserveBytes >= capacityBytes) {
+            throw new IllegalArgumentException("a heap of " + heap + " bytes cannot reserve " + reserveBytes);
+        }
+        this.clientBytes = capacityBytes - reserveBytes;
+        this.requestBytes = clientBytes * 4 / 9;
+        this.transferBytes = heap / 16;
+        this.directBytes = heap / 3;
+        this.wakeUps = wakeUps;
+    }
+
+    /** Returns an allocator that counts, and refuses nothing. An embedded store has one. */
+    public static Allocator unlimited() {
+        return new Allocator(UNLIMITED_BYTES, 0, Runnable::run);
+    }
+
+    /** Returns how much of the heap an array of bytes takes. That is 2 MiB for an array of 1 MiB. */
+    public static long sizeOf(long length) {
+        long bytes = length + ARRAY_HEADER_BYTES;
+        return bytes < REGION_BYTES / 2 ? length : Math.ceilDiv(bytes, REGION_BYTES) * REGION_BYTES;
+    }
+
+    /** Opens an empty account. This takes no lock. */
+    public Account open(Purpose purpose) {
+        return new Account(this, purpose);
+    }
+
+    /** Returns the part of a purpose that earlier purposes cannot take. */
+    public long sureBytes(Purpose purpose) {
+        return switch (purpose) {
+            case TRANSFER -> transferBytes;
+            case REQUEST -> requestBytes;
+            case WORK -> clientBytes - requestBytes;
+            case NODE -> capacityBytes - clientBytes;
+            case DIRECT -> directBytes;
+        };
+    }
+
+    /** Returns the most that requests and their work can hold together. */
+    public long clientBytes() {
+        return clientBytes;
+    }
+
+    /** Returns what the accounts of a purpose hold. */
+    public synchronized long usedBytes(Purpose purpose) {
+        return held[purpose.ordinal()];
+    }
+
+    /** Returns the number of accounts that wait. */
+    public synchronized int waiting() {
+        return waiting.size();
+    }
+
+    // ---- For accounts ----
+
+    boolean take(Account account, long bytes, boolean passes) {
+        requireAmount(bytes);
+        account.used = true;
+        synchronized (this) {
+            long more = Math.max(0, bytes - account.creditBytes);
+            if (account.closed || (more > 0 && !(fits(account, more) && (passes || !hasQueue(account.purpose))))) {
+                return false;
+            }
+            account.creditBytes -= bytes - more;
+            add(account, more);
+            return true;
+        }
+    }
+
+    synchronized MemoryRefusedException refusal(Account account, long bytes) {
+        return new MemoryRefusedException(account.heldBytes - account.creditBytes + bytes, bytesMax(account.purpose));
+    }
+
+    void adopt(Account account, long bytes) {
+        requireAmount(bytes);
+        account.used = true;
+        synchronized (this) {
+            add(account, account.closed ? 0 : bytes);
+        }
+    }
+
+    void release(Account account, long bytes) {
+        List<Runnable> served;
+        synchronized (this) {
+            subtract(account, bytes);
+            served = serve();
+        }
+        served.forEach(wakeUps::execute);
+    }
+
+    void move(Account from, Account to, long bytes) {
+        to.used = true;
+        List<Runnable> served;
+        synchronized (this) {
+            subtract(from, bytes);
+            add(to, to.closed ? 0 : bytes);
+            served = serve();
+        }
+        served.forEach(wakeUps::execute);
+    }
+
+    void await(Account account, long bytes, Runnable granted) {
+        requireAmount(bytes);
+        if (bytes > bytesMax(account.purpose)) {
+            throw new MemoryRefusedException(bytes, bytesMax(account.purpose));
+        }
+        account.used = true;
+        List<Runnable> served;
+        synchronized (this) {
+            empty(account);
+            if (!account.closed) {
+                account.wantedBytes = bytes;
+                account.granted = granted;
+                waiting.add(account);
+            }
+            served = serve();
+        }
+        served.forEach(wakeUps::execute);
+    }
+
+    void close(Account account) {
+        List<Runnable> served;
+        synchronized (this) {
+            empty(account);
+            served = serve();
+        }
+        served.forEach(wakeUps::execute);
+    }
+
+    // ---- The rules ----
+
+    private long bytesMax(Purpose purpose) {
+        return purpose == Purpose.REQUEST || purpose == Purpose.WORK ? clientBytes : UNLIMITED_BYTES;
+    }
+
+    @GuardedBy("this")
+    private boolean fits(Account account, long bytes) {
+        long own = usedBytes(account.purpose);
+        long clients = usedBytes(Purpose.REQUEST) + usedBytes(Purpose.WORK) + bytes;
+        boolean inHeap = clients + usedBytes(Purpose.NODE) <= capacityBytes;
+        boolean inPart = own + bytes <= sureBytes(account.purpose);
+        return switch (account.purpose) {
+            case TRANSFER, DIRECT -> inPart || own == 0;
+            // Idle connections may hold a little for days, so a request counts as alone beside that.
+            case REQUEST -> inHeap && clients <= clientBytes && (inPart || own <= requestBytes / 4);
+            case WORK -> inHeap && clients <= clientBytes;
+            case NODE -> inHeap || own == account.heldBytes;
+        };
+    }
+
+    @GuardedBy("this")
+    private boolean hasQueue(Purpose purpose) {
+        for (Account account : waiting) {
+            if (account.purpose == purpose && holdsLine(account)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Only requests and their work can hold memory that an earlier waiter of their purpose needs. */
+    private boolean holdsLine(Account waiter) {
+        return waiter.wantedBytes <= sureBytes(waiter.purpose) || bytesMax(waiter.purpose) == UNLIMITED_BYTES;
+    }
+
+    /** Grants what can be granted, and returns the callbacks. */
+    @GuardedBy("this")
+    private List<Runnable> serve() {
+        if (waiting.isEmpty()) {
+            return List.of();
+        }
+        List<Runnable> served = new ArrayList<>(1);
+        for (Purpose purpose : URGENT_FIRST) {
+            for (Iterator<Account> queue = waiting.iterator(); queue.hasNext(); ) {
+                Account next = queue.next();
+                if (next.purpose == purpose && fits(next, next.wantedBytes)) {
+                    queue.remove();
+                    add(next, next.wantedBytes);
+                    next.creditBytes = next.wantedBytes;
+                    served.add(Objects.requireNonNull(next.granted));
+                    next.granted = null;
+                } else if (next.purpose == purpose && holdsLine(next)) {
+                    break;
+                }
+            }
+        }
+        return served;
+    }
+
+    @GuardedBy("this")
+    private void add(Account account, long bytes) {
+        long before = account.heldBytes;
+        account.heldBytes = before + bytes;
+        held[account.purpose.ordinal()] += bytes;
+    }
+
+    @GuardedBy("this")
+    private void subtract(Account account, long bytes) {
+        requireAmount(bytes);
+        if (account.closed) {
+            return;
+        } else if (bytes > account.heldBytes) {
+            throw new IllegalStateException("an account releases " + bytes + " bytes, but holds " + account.heldBytes);
+        }
+        add(account, -bytes);
+        account.creditBytes = Math.min(account.creditBytes, account.heldBytes);
+    }
+
+    @GuardedBy("this")
+    private void empty(Account account) {
+        add(account, -account.heldBytes);
+        account.creditBytes = 0;
+        account.granted = null;
+        waiting.remove(account);
+    }
+
+    private static void requireAmount(long bytes) {
+        if (bytes < 0 || bytes > UNLIMITED_BYTES) {
+            throw new IllegalArgumentException("an amount of memory cannot be " + bytes);
+        }
+    }
+}
