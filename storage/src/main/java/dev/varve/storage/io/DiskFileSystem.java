@@ -25,8 +25,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files of this machine. Uses {@link LinuxFile} where possible, which thread interrupts do not affect, otherwise
- * {@link ChannelFile}. Thread-safe.
+ * The files of this machine. Uses {@link LinuxFile} where possible, otherwise {@link ChannelFile}. Thread interrupts
+ * affect neither. Thread-safe.
  */
 public final class DiskFileSystem implements FileSystem {
 
@@ -171,9 +171,7 @@ public final class DiskFileSystem implements FileSystem {
     @Override
     public void syncDirectory(Path directory) throws IOException {
         if (calls == null) {
-            try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
-                channel.force(true);
-            }
+            ChannelFile.syncDirectory(directory);
             return;
         }
         LinuxCalls.Descriptor descriptor = calls.open(directory, LinuxCalls.O_RDONLY);

@@ -17,12 +17,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Direct system calls on files. Java's channels do not offer all of them: fallocate(2), madvise(2), and preadv2(2) with
- * {@code RWF_NOWAIT}, which reads from the page cache or not at all. Channels also close themselves when a thread that
- * uses them is interrupted. Interrupts do not affect these calls. A call blocks the carrier thread of a virtual thread.
+ * {@code RWF_NOWAIT}, which reads from the page cache or not at all. Interrupts do not affect these calls. A call blocks the carrier thread of a virtual thread.
  *
  * <p>The calls need native access. The JVM allows it by default, with a warning unless it was started with
  * {@code --enable-native-access}. It refuses if it was started with {@code --illegal-native-access=deny}. Then, and on
- * other systems than Linux, {@link #instance} is null, and {@link DiskFileSystem} uses channels.
+ * other systems than Linux, {@link #instance} is null, and {@link DiskFileSystem} uses channels. Tests get the same on
+ * Linux with {@code -Dvarve.test.portable=true}.
  *
  * <p>A call that a signal interrupted is repeated, except fsync and fdatasync: a failed fsync is never repeated,
  * whatever the reason. Thread-safe.
@@ -101,6 +101,7 @@ final class LinuxCalls {
 
     private static @Nullable LinuxCalls load() {
         if (!System.getProperty("os.name").equals("Linux")
+                || Boolean.getBoolean("varve.test.portable")
                 || !System.getProperty("os.arch").matches("amd64|aarch64")) {
             return null;
         }

@@ -6,8 +6,6 @@ import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.file.Path;
-import java.util.concurrent.Future;
-import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
@@ -184,7 +182,7 @@ final class LinuxFile implements StoreFile {
     @Override
     public void sync() throws IOException {
         if (Thread.currentThread().isVirtual()) {
-            forceByPlatformThread();
+            PlatformSync.run(this::force);
         } else {
             force();
         }
@@ -196,25 +194,6 @@ final class LinuxFile implements StoreFile {
             calls.forceData(descriptor);
         } finally {
             end();
-        }
-    }
-
-    /** Syncs on a platform thread, since a virtual thread would block its carrier while the device writes. */
-    private void forceByPlatformThread() throws IOException {
-        FutureTask<Void> task = new FutureTask<>(() -> {
-            force();
-            return null;
-        });
-        OwnedThread thread = new OwnedThread("varve-force", task);
-        try {
-            thread.start();
-        } catch (OutOfMemoryError e) { // The system has no more threads.
-            force();
-            return;
-        }
-        thread.join();
-        if (task.state() == Future.State.FAILED) {
-            throw task.exceptionNow() instanceof IOException e ? e : new IOException(task.exceptionNow());
         }
     }
 

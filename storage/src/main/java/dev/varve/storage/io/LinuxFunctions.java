@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Functions are looked up as the program itself would find them. So a preloaded library, such as a tool that traces
  * calls or injects faults, also intercepts these calls.
  */
-@SuppressWarnings("restricted") // The only class that links native code.
+@SuppressWarnings("restricted") // Java has no such calls.
 final class LinuxFunctions {
 
     private static final Linker LINKER = Linker.nativeLinker();

@@ -4,8 +4,7 @@ import java.util.concurrent.locks.LockSupport;
 
 /**
  * A named daemon thread that belongs to one object. The owner starts it, {@linkplain #stop stops} it, and joins it
- * before it releases what the thread uses. The thread is never interrupted, since on some systems an interrupt closes
- * the channel that it uses: see {@link ChannelFile}.
+ * before it releases what the thread uses. The thread is never interrupted.
  *
  * <p>A thread that works again and again looks like this:
  *

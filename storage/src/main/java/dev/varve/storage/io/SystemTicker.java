@@ -6,8 +6,8 @@ import java.lang.foreign.ValueLayout;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The clocks of the machine. Java's own monotonic clock stands still while a Linux machine sleeps. So
- * {@link #elapsedNanos} reads {@code CLOCK_BOOTTIME} where native calls are available.
+ * The clocks of the machine. Java's own monotonic clock stands still while Linux or macOS sleeps. So
+ * {@link #elapsedNanos} reads {@code CLOCK_BOOTTIME} or the {@link MacClock} where native calls are available.
  */
 final class SystemTicker implements Ticker {
 
@@ -30,12 +30,17 @@ final class SystemTicker implements Ticker {
 
     @Override
     public long elapsedNanos() {
-        if (LinuxCalls.instance() == null) {
+        boolean linux = LinuxCalls.instance() != null;
+        if (!linux && !MacClock.isAvailable()) {
             return System.nanoTime();
         }
         MemorySegment time = spares.take();
         try {
-            LinuxFunctions.clockGettime(CLOCK_BOOTTIME, time);
+            if (linux) {
+                LinuxFunctions.clockGettime(CLOCK_BOOTTIME, time);
+            } else {
+                MacClock.read(time);
+            }
             return TimeUnit.SECONDS.toNanos(time.get(ValueLayout.JAVA_LONG, 0))
                     + time.get(ValueLayout.JAVA_LONG, Long.BYTES);
         } finally {

@@ -3,8 +3,8 @@
  *
  * <p>{@link dev.varve.storage.io.FileSystem} opens {@link dev.varve.storage.io.StoreFile}s and changes directories.
  * {@link dev.varve.storage.io.DiskFileSystem} is the real implementation. It and its files are the only code that uses
- * {@code java.nio.file.Files}, {@code FileChannel} and, on Linux, direct system calls. Interrupts of threads do not
- * affect those system calls. {@link dev.varve.storage.io.Environment} bundles what a store needs of the outside world.
+ * {@code java.nio.file.Files}, file channels and, on Linux, direct system calls. Interrupts of threads do not affect
+ * them. {@link dev.varve.storage.io.Environment} bundles what a store needs of the outside world.
  *
  * <p>Every implementation keeps these durability rules, and every user relies on them:
  *

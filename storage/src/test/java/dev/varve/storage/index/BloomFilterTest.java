@@ -5,13 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.management.ThreadMXBean;
+import dev.varve.storage.io.NeedsLinuxCalls;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
 import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledOnOs;
-import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -50,7 +49,7 @@ class BloomFilterTest {
 
     @ParameterizedTest
     @ValueSource(ints = {1, 1_000, 100_000})
-    @EnabledOnOs(OS.LINUX)
+    @NeedsLinuxCalls
     void aCopyOutsideTheHeapGivesTheSameAnswersAndLosesNoKeyWhenItIsDiscarded(int count) {
         long[] hashes = hashes(count, "key");
         long[] absent = hashes(1_000, "absent");
@@ -66,7 +65,7 @@ class BloomFilterTest {
     }
 
     @Test
-    @EnabledOnOs(OS.LINUX)
+    @NeedsLinuxCalls
     void aCopyTakesAlmostNoHeap() {
         BloomFilter filter = BloomFilter.read(BloomFilter.build(hashes(400_000, "key"), 400_000));
         filter.copyOffHeap().discard(); // The first call loads classes.

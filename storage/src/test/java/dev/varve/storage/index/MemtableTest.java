@@ -6,6 +6,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.storage.io.LazyMemory;
+import dev.varve.storage.io.NeedsLinuxCalls;
 import java.io.IOException;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
@@ -21,8 +22,6 @@ import java.util.Random;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.condition.EnabledOnOs;
-import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -245,7 +244,7 @@ class MemtableTest {
     }
 
     @Test
-    @EnabledOnOs(OS.LINUX)
+    @NeedsLinuxCalls
     void onlyUnusedMemoryIsDiscarded() throws IOException {
         MemorySegment reused = LazyMemory.allocate(1 << 20).fill((byte) 7);
         Memtable target = new Memtable(reused, KeyDigests.PLAIN);

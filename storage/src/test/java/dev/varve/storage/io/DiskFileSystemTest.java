@@ -120,6 +120,7 @@ class DiskFileSystemTest {
     }
 
     @Test
+    @NeedsLinuxCalls
     void aDescriptorIsNotUsedOnceItsFileIsClosed() throws IOException {
         StoreFile file = file("f", "abc");
         assertThat(file.readResident(ByteBuffer.allocate(3), 0)).isTrue();
@@ -134,6 +135,7 @@ class DiskFileSystemTest {
     }
 
     @Test
+    @NeedsLinuxCalls
     void readsThatMeetTheClosingGetTheFileOrAnErrorAndNeverAnotherFile() throws Exception {
         for (int round = 0; round < 50; round++) {
             StoreFile file = file("f" + round, "a".repeat(100));
@@ -213,7 +215,7 @@ class DiskFileSystemTest {
     }
 
     @Test
-    @EnabledOnOs(OS.LINUX)
+    @NeedsLinuxCalls
     void aForceByAVirtualThreadIsMadeAndItsFailureIsTold() throws Exception {
         try (StoreFile file = file("f", "abc");
                 StoreFile device = files.open(Path.of("/dev/full"))) {
@@ -237,6 +239,7 @@ class DiskFileSystemTest {
     }
 
     @Test
+    @NeedsLinuxCalls
     void anInterruptDisturbsNoCall() throws Exception {
         StoreFile file = files.create(path("f"));
         Thread.currentThread().interrupt();
@@ -332,7 +335,7 @@ class DiskFileSystemTest {
     }
 
     @Test
-    @EnabledOnOs(OS.LINUX)
+    @NeedsLinuxCalls
     void aLockStaysThoughTheFileIsReadOrLockedOnceMore() throws Exception {
         try (AutoCloseable held = files.lock(path("LOCK"))) {
             assertThat(held).isNotNull();
@@ -343,7 +346,6 @@ class DiskFileSystemTest {
     }
 
     @Test
-    @EnabledOnOs(OS.LINUX)
     void aLockThatAnotherProgramTookByAChannelIsRespected() throws Exception {
         Files.createFile(path("LOCK"));
         Process other = otherProgram();
@@ -390,7 +392,7 @@ class DiskFileSystemTest {
     }
 
     @Test
-    @EnabledOnOs(OS.LINUX)
+    @NeedsLinuxCalls
     void aLackOfSpaceIsKnownByItsNumberAndForChannelsByTheSpaceThatIsLeft() throws IOException {
         try (StoreFile full = files.open(Path.of("/dev/full"))) {
             assertThatThrownBy(() -> full.write(ByteBuffer.allocate(1), 0))

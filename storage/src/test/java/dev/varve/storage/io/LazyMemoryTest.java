@@ -7,8 +7,6 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledOnOs;
-import org.junit.jupiter.api.condition.OS;
 
 class LazyMemoryTest {
 
@@ -27,7 +25,7 @@ class LazyMemoryTest {
     }
 
     @Test
-    @EnabledOnOs(OS.LINUX)
+    @NeedsLinuxCalls
     void whatIsDiscardedIsTheSystemsAgain() {
         MemorySegment memory = LazyMemory.allocate(3 << 20);
         memory.fill((byte) 7);
@@ -38,7 +36,7 @@ class LazyMemoryTest {
     }
 
     @Test
-    @EnabledOnOs(OS.LINUX)
+    @NeedsLinuxCalls
     void memoryOfAnySizeIsDiscardedUpToItsLastWholePage() {
         MemorySegment memory = LazyMemory.allocate((3 << 20) + 100);
         memory.fill((byte) 7);
@@ -47,7 +45,7 @@ class LazyMemoryTest {
     }
 
     @Test
-    @EnabledOnOs(OS.LINUX)
+    @NeedsLinuxCalls
     void whatTheSystemRefusesIsNothing() {
         LinuxCalls calls = requireNonNull(LinuxCalls.instance());
         try (Arena arena = Arena.ofConfined()) {

@@ -3,7 +3,6 @@ package dev.varve.storage.io;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assumptions.assumeThat;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -19,6 +18,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@NeedsLinuxCalls
 class ReadMappingTest {
 
     @TempDir
@@ -106,7 +106,6 @@ class ReadMappingTest {
 
     @Test
     void mappingsAreUsedAsLongAsAllOfThemTogetherFit() throws IOException {
-        assumeThat(LinuxCalls.instance()).isNotNull();
         LinuxCalls calls = Objects.requireNonNull(LinuxCalls.instance());
         AtomicLong mappable = new AtomicLong(150);
         try (LinuxFile large = zeroes(calls, "large");

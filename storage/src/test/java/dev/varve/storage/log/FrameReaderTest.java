@@ -10,11 +10,13 @@ import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.io.DiskFileSystem;
+import dev.varve.storage.io.NeedsLinuxCalls;
 import dev.varve.storage.io.StoreFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Random;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -76,12 +78,17 @@ class FrameReaderTest {
             byte[] value = value(length);
             Segment segment = segment(FrameKind.PUT, value);
             byte[] found = read(segment, length, reach);
-            if (reach != ReadMode.MEMORY || found.length > 0) { // Without native access nobody knows what is in memory.
+            if (finds(reach) || found.length > 0) {
                 assertThat(found).isEqualTo(value);
             }
             segment.close();
             DiskFileSystem.instance().delete(directory.resolve("segment"));
         }
+    }
+
+    /** Only the system calls of Linux map a file. They may still not know what is in memory. */
+    private static boolean finds(ReadMode reach) {
+        return reach == ReadMode.DEVICE || (reach == ReadMode.MAPPING && NeedsLinuxCalls.Condition.isMet());
     }
 
     @Test
@@ -103,7 +110,8 @@ class FrameReaderTest {
             byte[] damaged = frame.clone();
             damaged[bit / 8] ^= (byte) (1 << (bit % 8));
             segment.file().write(ByteBuffer.wrap(damaged), OFFSET);
-            for (ReadMode reach : new ReadMode[] {ReadMode.MAPPING, ReadMode.DEVICE}) {
+            for (ReadMode reach :
+                    Stream.of(ReadMode.values()).filter(FrameReaderTest::finds).toList()) {
                 assertThatThrownBy(() -> read(segment, 20, reach))
                         .as("bit %d", bit)
                         .isInstanceOf(CorruptionException.class)
@@ -145,6 +153,7 @@ class FrameReaderTest {
 
     /** As when the device fails under a mapping: the JVM gets a signal, and the reader an exception that it knows. */
     @Test
+    @NeedsLinuxCalls
     void aMappedPageThatCannotBeReadIsAnErrorOfTheReader() throws IOException {
         Segment segment = segment(FrameKind.PUT, value(10_000));
         assertThat(read(segment, 10_000, ReadMode.DEVICE)).hasSize(10_000);

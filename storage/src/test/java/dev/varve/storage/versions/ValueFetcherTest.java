@@ -17,6 +17,7 @@ import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.io.DiskFileSystem;
 import dev.varve.storage.io.FileSystem;
+import dev.varve.storage.io.NeedsLinuxCalls;
 import dev.varve.storage.io.ReadThreads;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.log.LogPosition;
@@ -257,6 +258,7 @@ class ValueFetcherTest {
     }
 
     @Test
+    @NeedsLinuxCalls
     void whatIsMappedIsReadWithoutASystemCall() throws Exception {
         mapped = true;
         write(60, 1000, true);

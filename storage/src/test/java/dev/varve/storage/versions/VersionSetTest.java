@@ -12,6 +12,7 @@ import dev.varve.storage.index.MemtableSurvey;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.DiskFileSystem;
+import dev.varve.storage.io.NeedsLinuxCalls;
 import dev.varve.storage.log.SegmentSet;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -20,8 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledOnOs;
-import org.junit.jupiter.api.condition.OS;
 
 class VersionSetTest {
 
@@ -226,7 +225,7 @@ class VersionSetTest {
     }
 
     @Test
-    @EnabledOnOs(OS.LINUX)
+    @NeedsLinuxCalls
     void memoryThatIsNotKeptForLaterGoesBackToTheSystem() {
         List<Memtable> memtables = new ArrayList<>();
         for (int i = 0; i < 3; i++) {
@@ -242,7 +241,7 @@ class VersionSetTest {
     }
 
     @Test
-    @EnabledOnOs(OS.LINUX)
+    @NeedsLinuxCalls
     void spareMemoryGoesBackToTheSystemOnRequest() {
         Version.Frozen frozen = freeze();
         Memtable flushed = frozen.memtable();
