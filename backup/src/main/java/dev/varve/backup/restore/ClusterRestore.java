@@ -12,6 +12,7 @@ import dev.varve.commands.shards.RestoredRow;
 import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.engine.StoreRestore;
+import dev.varve.storage.files.ClockFile;
 import dev.varve.storage.files.Founding;
 import dev.varve.storage.files.NodeRestore;
 import dev.varve.storage.files.RestoreMark;
@@ -116,6 +117,7 @@ final class ClusterRestore {
                     restore(node, group, incarnation);
                 }
             }
+            ClockFile.write(environment.files(), path, ClockFile.lagMicros(plan.offsetMicros()));
             node.finish(new RestoreMark(incarnation, cluster.node(), cluster.nodes()));
             return new RestoreResult(
                     moment,

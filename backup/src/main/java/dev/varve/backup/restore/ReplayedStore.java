@@ -15,8 +15,10 @@ import dev.varve.backup.repository.OpenRepository;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.engine.StoreRestore;
+import dev.varve.storage.files.ClockFile;
 import dev.varve.storage.files.RestoreDirectory;
 import dev.varve.storage.files.StateOptions;
+import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.Codec;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.io.Environment;
@@ -55,6 +57,7 @@ final class ReplayedStore implements PastState {
     private final StoreRestore store;
 
     private final Reached reached;
+    private final boolean followsClocks;
 
     /**
      * The end of a replay.
@@ -69,11 +72,13 @@ final class ReplayedStore implements PastState {
         Reached into(StoreRestore store) throws IOException;
     }
 
-    private ReplayedStore(Environment environment, RestoreDirectory directory, StoreRestore store, Reached reached) {
+    private ReplayedStore(Environment environment, RestoreDirectory directory, StoreRestore store, Reached reached)
+            throws IOException {
         this.environment = environment;
         this.directory = directory;
         this.store = store;
         this.reached = reached;
+        this.followsClocks = store.state().clusterLevel() >= ClusterLevel.USERS;
     }
 
     private static StateOptions sizes(StoreOptions defaults) {
@@ -311,12 +316,17 @@ final class ReplayedStore implements PastState {
     }
 
     /**
-     * Returns the cluster time that the old cluster would have now. A cluster time that was ahead of the wall clock
-     * stays ahead. One that was behind jumps to the wall clock.
+     * Returns the cluster time that the old cluster would have now. It stays as far ahead of the wall clock, or behind
+     * it, as it was.
      */
     @Override
     public long nowMicros() {
-        return Math.max(reached.micros, environment.wallMicros() - Math.min(0, reached.offsetMicros));
+        return Math.max(reached.micros, environment.wallMicros() - Math.min(0, reached.offsetMicros) - lagMicros());
+    }
+
+    /** Returns how far cluster time was behind the wall clock. At level 0 it stops with the server, which is no lag. */
+    long lagMicros() {
+        return followsClocks ? ClockFile.lagMicros(reached.offsetMicros) : 0;
     }
 
     @Override

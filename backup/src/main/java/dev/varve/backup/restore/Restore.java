@@ -10,6 +10,7 @@ import dev.varve.commands.users.User;
 import dev.varve.commands.users.UserRow;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.engine.StoreRestore;
+import dev.varve.storage.files.ClockFile;
 import dev.varve.storage.files.NodeRestore;
 import dev.varve.storage.files.RestoreDirectory;
 import dev.varve.storage.files.UnusableDirectoryException;
@@ -98,6 +99,7 @@ public final class Restore {
             deleteRows(store, options.dropUsers());
             DeadlineChanges deadlines = DeadlineChanges.apply(replayed, options.deadlines(), false, progress);
             long incarnation = store.state().manifestState().identity().incarnation();
+            ClockFile.write(environment.files(), directory, replayed.lagMicros());
             store.finish();
             return new RestoreResult(
                     replayed.moment(), incarnation, deadlines.deletedKeys(), deadlines.expiringKeys(), users, null);

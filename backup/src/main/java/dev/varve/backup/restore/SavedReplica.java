@@ -10,6 +10,8 @@ import dev.varve.commands.shards.Merge;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.engine.SavedStore;
 import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.files.ClockFile;
+import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.IoErrors;
@@ -86,7 +88,7 @@ record SavedReplica(Environment environment, Path copy, Path scratch) {
             while (store.state().appliedIndex() < share.index && store.applyNext()) {
                 Pause.checkInterrupt();
             }
-            return new Applied(store, store.state().log().state(), environment);
+            return new Applied(store, store.state().log().state(), environment, lagMicros());
         } catch (IOException | RuntimeException | Error e) {
             try (store) {
                 throw e;
@@ -94,8 +96,16 @@ record SavedReplica(Environment environment, Path copy, Path scratch) {
         }
     }
 
+    /** Returns the lag of the node's cluster time behind the wall clock, if the copy is still in its data directory. */
+    private long lagMicros() throws IOException {
+        Path shards = copy.toAbsolutePath().normalize().getParent();
+        Path data = shards != null && shards.endsWith(FileName.SHARDS) ? shards.getParent() : null;
+        return data == null ? 0 : ClockFile.read(environment.files(), data);
+    }
+
     /** @param end that of the log, which is the moment of all shares */
-    private record Applied(SavedStore store, LogState end, Environment environment) implements PastState {
+    private record Applied(SavedStore store, LogState end, Environment environment, long lagMicros)
+            implements PastState {
 
         @Override
         public StateMachine state() {
@@ -117,7 +127,7 @@ record SavedReplica(Environment environment, Path copy, Path scratch) {
 
         @Override
         public long nowMicros() {
-            return Math.max(end.timeMicros(), environment.wallMicros());
+            return Math.max(end.timeMicros(), environment.wallMicros() - lagMicros);
         }
 
         @Override

@@ -4,10 +4,10 @@ import dev.varve.backup.format.BackupException;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.engine.ClusterTime;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.files.Founding;
 import dev.varve.storage.files.HeldFiles;
-import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileSystem;
@@ -111,12 +111,7 @@ public final class StoppedStoreSource implements BackupSource {
                         "it has only a part of a write, since its node stopped while it caught up. Back up another node");
             }
             HeldFiles held = checkpoint.linkAgain("backup");
-            long wallMicros = environment.wallMicros();
-            long clusterMicros = state.log().clock().micros();
-            if (state.clusterLevel() >= ClusterLevel.USERS) { // Cluster time would jump at the next start.
-                clusterMicros = Math.max(clusterMicros, wallMicros);
-            }
-            return new LocalHold(held, wallMicros, clusterMicros, overlay);
+            return new LocalHold(held, environment.wallMicros(), ClusterTime.expectedMicros(state), overlay);
         }
     }
 

@@ -29,6 +29,7 @@ import dev.varve.storage.Order;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.files.ClockFile;
 import dev.varve.storage.files.Founding;
 import dev.varve.storage.files.NodeRestore;
 import dev.varve.storage.format.DeadlineRow;
@@ -215,6 +216,25 @@ class ClusterRestoreTest {
                     .as("the row by which the cluster expires the key")
                     .isNotNull();
         }
+    }
+
+    @Test
+    void aNodeGetsTheLagOfTheOldClusterBehindItsWallClock() throws IOException {
+        start();
+        cluster.putExpiring("b", Times.micros(clock.instant().plus(Duration.ofMinutes(30))));
+        cluster.putExpiring("o", Times.micros(clock.instant().plus(Duration.ofMinutes(30))));
+        cluster.pauseMachines(Duration.ofHours(8));
+        for (int i = 0; i < 2; i++) {
+            write();
+            archive();
+            archive();
+        }
+        SimulatedEnvironment target = newMachine();
+
+        RestoreResult result = restore(target, RestoreOptions.to(Moment.LATEST), new NewCluster(NODES, "y", "id"));
+
+        assertThat(requireNonNull(result).deletedKeys()).isZero();
+        assertThat(Math.round(ClockFile.read(target.files(), DATA) / 60e6)).isEqualTo(8 * 60);
     }
 
     @Test

@@ -47,6 +47,8 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** What a restore does with system rows, users and deadlines. */
 @Timeout(300)
@@ -360,6 +362,20 @@ class RestoredStateTest {
             assertThat(restored.keys()).containsExactly("long");
             assertThat(restored.result().moment().time()).isBetween(between.minusSeconds(40), between);
             assertThat(left(restored, "long")).isEqualTo(ofMinutes(150));
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"KEEP", "EXTEND"})
+    void aKeyFromAfterAPauseOfTheMachineKeepsItsTime(DeadlinePolicy policy) throws IOException {
+        source.write(ClusterLevel.row(ClusterLevel.DEADLINES));
+        source.machine.clock().setForward(ofHours(8));
+        source.putFor("session", ofHours(1));
+        source.start();
+        source.pass(ofMinutes(10));
+
+        try (Restored restored = restore(policy)) {
+            assertThat(left(restored, "session")).isEqualTo(ofMinutes(policy == DeadlinePolicy.KEEP ? 50 : 60));
         }
     }
 

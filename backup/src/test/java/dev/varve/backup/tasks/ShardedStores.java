@@ -88,6 +88,10 @@ public final class ShardedStores implements AutoCloseable {
     final long incarnation;
 
     private final SimulatedClock clock;
+
+    /** How far cluster time is behind the wall clock. */
+    private long lagMicros;
+
     private final NavigableMap<Integer, Group> groups = new TreeMap<>();
 
     /** The changes of each commit revision. An empty value stands for a delete. */
@@ -164,7 +168,7 @@ public final class ShardedStores implements AutoCloseable {
         long append(RecordType type, FrameEncoder frames, long floor) throws IOException {
             clock.advance(Duration.ofMillis(1));
             StateMachine state = store.state();
-            long now = Times.micros(clock.instant());
+            long now = Times.micros(clock.instant()) - lagMicros;
             long limit = prepared.stream()
                     .mapToLong(each -> each.prepares.getOrDefault(this, Long.MAX_VALUE))
                     .min()
@@ -220,6 +224,12 @@ public final class ShardedStores implements AutoCloseable {
         for (int number = 0; number < 3; number++) {
             members.add(new Member(number));
         }
+    }
+
+    /** Pauses all machines after the last backup: only their wall clocks count the time. */
+    public void pauseMachines(Duration duration) {
+        clock.setForward(duration);
+        lagMicros += duration.toNanos() / 1_000;
     }
 
     private static byte[] bytes(String text) {
@@ -866,7 +876,7 @@ public final class ShardedStores implements AutoCloseable {
             if (log.lastIndex() - afterIndex > retainedEntries) {
                 throw new LogGoneException("The entries are gone.");
             }
-            return answer(log, afterIndex, now, now);
+            return answer(log, afterIndex, now, now - lagMicros);
         }
 
         /** The cluster time of a follower is an hour off. */

@@ -454,6 +454,7 @@ final class Verification implements AutoCloseable {
             boolean known = name.equals(FileName.LOCK)
                     || name.equals(FileName.ADMIN_SECRET)
                     || name.equals(FileName.JOURNAL)
+                    || name.equals(FileName.CLOCK)
                     || name.equals(FileName.INCOMING)
                     || name.equals(FileName.OUTGOING)
                     || name.equals(FileName.HELD)

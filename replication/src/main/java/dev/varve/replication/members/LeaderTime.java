@@ -13,8 +13,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * Sets cluster time when this node becomes leader: it may jump forward to the median of the members' wall clocks. So
- * one wrong clock does no harm, and the time in which the cluster was off counts. Thread-safe.
+ * Sets cluster time when this node becomes leader: it may jump forward to the median of the members' wall clocks, each
+ * less its {@linkplain dev.varve.storage.engine.ClockLag lag}. So one wrong clock does no harm, and only the time in
+ * which the cluster was off counts. Thread-safe.
  */
 public final class LeaderTime {
 

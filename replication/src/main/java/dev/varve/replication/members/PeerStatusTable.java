@@ -6,6 +6,7 @@ import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.raft.MemberStatus;
 import dev.varve.replication.transport.CallCallback;
 import dev.varve.replication.transport.RaftTransport;
+import dev.varve.storage.engine.ClockLag;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.RaftConfiguration;
 import dev.varve.storage.io.Ticker;
@@ -58,6 +59,7 @@ public final class PeerStatusTable {
     /** How often each node has answered since it last asked. Unlike a time, that does not grow during a pause. */
     private final Map<String, Integer> answersInARow = new ConcurrentHashMap<>();
 
+    private volatile TimeListener timeListener = (node, clusterMicros, askedNanos) -> {};
     private volatile boolean closed;
 
     /**
@@ -71,11 +73,13 @@ public final class PeerStatusTable {
      * @param level the highest {@link ClusterLevel} that it can read and allows
      * @param logRoom how many more bytes of log its disk can take, or {@link #UNKNOWN}
      * @param lastIndex the last entry of its log, or {@link #UNKNOWN}
-     * @param clockMicros its wall clock at the time of the report, in microseconds since 1970, or {@link #UNKNOWN}
+     * @param clockMicros its wall clock less its {@linkplain ClockLag lag} at the time of the report, in microseconds
+     *     since 1970, or {@link #UNKNOWN}
      * @param build the version of Varve that it runs, see {@link ClusterView#BUILD}; empty if it does not report one
      * @param newestMessage the highest of our {@linkplain MessageIds message numbers} that it answers
      * @param limitsLevel true if it could read a higher level, but its operator forbids that
      * @param certificates the certificates of its ports
+     * @param ledMicros cluster time if it leads the root and has made its jump, otherwise {@link #UNKNOWN}
      */
     public record PeerStatus(
             String member,
@@ -93,10 +97,11 @@ public final class PeerStatusTable {
             String build,
             int newestMessage,
             boolean limitsLevel,
-            List<NodeProfile.Certificate> certificates) {
+            List<NodeProfile.Certificate> certificates,
+            long ledMicros) {
 
         /** Stands for a number that a node does not know, or does not send because its version is older. */
-        static final long UNKNOWN = -1;
+        public static final long UNKNOWN = -1;
 
         /** Returns whether the node's disk is full, or nearly full. */
         boolean lacksSpace() {
@@ -142,6 +147,9 @@ public final class PeerStatusTable {
                     .u8(certificates.size());
             certificates.forEach(
                     each -> out.text(each.port()).i64(each.expires().getEpochSecond()));
+            if (ledMicros != UNKNOWN) {
+                out.i64(ledMicros);
+            }
             return out.bytes();
         }
 
@@ -165,7 +173,8 @@ public final class PeerStatusTable {
                     in.textOr(""),
                     in.i32Or(MessageIds.NEWEST_UNREPORTED),
                     in.u8Or(0) != 0,
-                    certificates(in));
+                    certificates(in),
+                    in.i64Or(UNKNOWN));
         }
 
         private static List<NodeProfile.Certificate> certificates(BodyReader in) {
@@ -187,6 +196,12 @@ public final class PeerStatusTable {
     @FunctionalInterface
     public interface Told {
         void told(String node, String member, String address);
+    }
+
+    /** Receives the cluster time of each node that reports one; see {@link ClockLag#observe}. Must not block. */
+    @FunctionalInterface
+    public interface TimeListener {
+        void led(String node, long clusterMicros, long askedNanos);
     }
 
     /**
@@ -219,6 +234,11 @@ public final class PeerStatusTable {
         });
     }
 
+    /** Sets the listener for the cluster time of leaders. */
+    public void onTime(TimeListener listener) {
+        timeListener = listener;
+    }
+
     /** Called when the members have changed. New members are asked from now on. */
     public void members(RaftConfiguration now) {
         memberNodes = Stream.concat(now.voters().stream(), now.learners().stream())
@@ -247,10 +267,15 @@ public final class PeerStatusTable {
         if (closed || peer.equals(transport.identity().node())) {
             return;
         }
+        long askedNanos = ticker.elapsedNanos();
         transport.callUrgently(peer, MessageIds.STATUS, address, 2 * ASK_MILLIS, new CallCallback() {
             @Override
             public void answered(byte[] body) {
-                heard(peer, PeerStatus.decode(body));
+                PeerStatus status = PeerStatus.decode(body);
+                if (status.ledMicros() != PeerStatus.UNKNOWN) {
+                    timeListener.led(peer, status.ledMicros(), askedNanos);
+                }
+                heard(peer, status);
             }
 
             @Override
@@ -422,8 +447,8 @@ public final class PeerStatusTable {
     }
 
     /**
-     * Returns the median of the wall clocks of the voters, in microseconds since 1970; the earlier one of two. Returns
-     * empty if fewer than a majority have reported theirs recently.
+     * Returns the median of the voters' wall clocks less their lags, in microseconds since 1970; the earlier one of
+     * two. Returns empty if fewer than a majority have reported theirs recently.
      */
     OptionalLong wallMicros(List<String> voters) {
         long now = ticker.elapsedNanos();
@@ -500,9 +525,10 @@ public final class PeerStatusTable {
      *
      * @param leader the leader, if this node knows it for certain
      * @param removed returns whether a node was removed
+     * @param wallMicros this node's wall clock, by which certificates expire
      */
     public List<ClusterView.MemberView> view(
-            RaftConfiguration members, @Nullable String leader, Predicate<String> removed) {
+            RaftConfiguration members, @Nullable String leader, Predicate<String> removed, long wallMicros) {
         String self = transport.identity().node();
         Map<String, String> ids = new TreeMap<>();
         members.learners().forEach(member -> ids.put(MessageIds.node(member), member));
@@ -525,7 +551,7 @@ public final class PeerStatusTable {
                     members.learners().contains(id),
                     name.equals(leader),
                     committed,
-                    ownStatus.clockMicros()));
+                    wallMicros));
         }
         return views;
     }

@@ -335,7 +335,11 @@ final class ClusterMembers {
                 seen,
                 replica.status().term(),
                 store.state().clusterLevel(),
-                statuses.view(known.members(), seen, this::isRemoved),
+                statuses.view(
+                        known.members(),
+                        seen,
+                        this::isRemoved,
+                        store.state().environment().wallMicros()),
                 catchUp);
     }
 

@@ -14,7 +14,6 @@ import dev.varve.replication.transfer.StateFetcher;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Store;
 import dev.varve.storage.format.RaftConfiguration;
-import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
 import java.util.List;
 import java.util.Map;
@@ -32,7 +31,6 @@ final class GroupPeers {
     private static final int STEP_ASIDE_ATTEMPTS = 4;
 
     private final ClusterOptions options;
-    private final Environment environment;
     private final Store store;
     private final ReplicaNode replica;
     private final StateFetcher fetcher;
@@ -53,13 +51,12 @@ final class GroupPeers {
             StateFetcher fetcher,
             ReplicatedStore.Role role) {
         this.options = node.options();
-        this.environment = node.environment();
         this.store = store;
         this.replica = replica;
         this.fetcher = fetcher;
         this.role = role;
         this.isRoot = transport.shard() == 0;
-        Ticker ticker = environment.ticker();
+        Ticker ticker = node.environment().ticker();
         this.syncs = new SyncLatency(ticker);
         store.addListener(syncs);
         this.known = new KnownMembers(store.nodeId());
@@ -70,6 +67,11 @@ final class GroupPeers {
                 options.told(),
                 ticker,
                 this::ownStatus);
+        statuses.onTime((from, clusterMicros, askedNanos) -> {
+            if (from.equals(replica.leader())) { // A deposed leader may have been paused with its clock.
+                store.state().clockLag().observe(clusterMicros, askedNanos);
+            }
+        });
         this.space = new LogSpace(store, bytesBehind -> {
             List<String> voters = known.members().voters();
             Map<String, Long> rooms = statuses.logRooms(voters, bytesBehind);
@@ -162,7 +164,8 @@ final class GroupPeers {
     @Nullable
     String indispensable() {
         List<String> voters = known.members().voters();
-        long others = statuses.view(known.members(), replica.leader(), node -> false).stream()
+        long wallMicros = store.state().environment().wallMicros();
+        long others = statuses.view(known.members(), replica.leader(), node -> false, wallMicros).stream()
                 .filter(each -> each.voter()
                         && each.reachable()
                         && !each.role().equals("failed")
@@ -192,11 +195,12 @@ final class GroupPeers {
                 options.profile().maxLevel(),
                 LogSpace.reportedRoom(store),
                 lastIndex,
-                environment.wallMicros(),
+                store.state().clockLag().targetMicros(),
                 ClusterView.BUILD,
                 MessageIds.NEWEST,
                 options.profile().limitsLevel(),
-                isRoot ? options.profile().certificates().get() : List.of());
+                isRoot ? options.profile().certificates().get() : List.of(),
+                isRoot ? store.state().log().clock().ledMicros() : PeerStatusTable.PeerStatus.UNKNOWN);
     }
 
     /** Stops asking the other members. */

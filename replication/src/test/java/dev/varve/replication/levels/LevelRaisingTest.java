@@ -79,7 +79,8 @@ class LevelRaisingTest {
                 "",
                 MessageIds.NEWEST,
                 false,
-                List.of());
+                List.of(),
+                PeerStatusTable.PeerStatus.UNKNOWN);
         node.handle(MessageIds.STATUS, (from, body, reply) -> reply.answer(status.encode()));
     }
 

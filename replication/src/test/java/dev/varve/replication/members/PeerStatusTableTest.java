@@ -22,7 +22,23 @@ import org.junit.jupiter.api.Test;
 class PeerStatusTableTest {
 
     private static final PeerStatus OWN = new PeerStatus(
-            "a:1", "", MemberStatus.Role.FOLLOWER, 0, 0, false, "", 0, 0, 0, 0, 0, "", 0, false, List.of());
+            "a:1",
+            "",
+            MemberStatus.Role.FOLLOWER,
+            0,
+            0,
+            false,
+            "",
+            0,
+            0,
+            0,
+            0,
+            0,
+            "",
+            0,
+            false,
+            List.of(),
+            PeerStatus.UNKNOWN);
 
     /** The checkpoint of a restored store names a member that never ran. A node that joins sees it first. */
     @Test
@@ -42,7 +58,7 @@ class PeerStatusTableTest {
             table.members(RaftConfiguration.alone("given:1"));
             table.members(now);
 
-            assertThat(table.view(now, null, node -> false))
+            assertThat(table.view(now, null, node -> false, 0))
                     .extracting(ClusterView.MemberView::name)
                     .containsExactly("a", "b", "given");
         }

@@ -34,7 +34,8 @@ class PeerStatusTest {
             "0.2.0",
             84,
             true,
-            List.of(new NodeProfile.Certificate("raft", Instant.ofEpochSecond(1L << 31))));
+            List.of(new NodeProfile.Certificate("raft", Instant.ofEpochSecond(1L << 31))),
+            1L << 49);
 
     @Test
     void aStatusArrivesAsItWasSent() {
@@ -65,19 +66,30 @@ class PeerStatusTest {
                         "",
                         83,
                         false,
-                        List.of()));
+                        List.of(),
+                        PeerStatus.UNKNOWN));
     }
 
     @Test
     void version020SendsNoLimitAndNoCertificates() {
         byte[] whole = STATUS.encode();
-        int added = 1 + 1 + 2 + "raft".length() + Long.BYTES;
+        int added = 1 + 1 + 2 + "raft".length() + 2 * Long.BYTES;
 
         PeerStatus status = PeerStatus.decode(Arrays.copyOf(whole, whole.length - added));
 
         assertThat(status.newestMessage()).isEqualTo(84);
         assertThat(status.limitsLevel()).isFalse();
         assertThat(status.certificates()).isEmpty();
+    }
+
+    @Test
+    void version050SendsNoClusterTime() {
+        byte[] old = Arrays.copyOf(STATUS.encode(), STATUS.encode().length - Long.BYTES);
+
+        PeerStatus status = PeerStatus.decode(old);
+
+        assertThat(status.ledMicros()).isEqualTo(PeerStatus.UNKNOWN);
+        assertThat(status.encode()).isEqualTo(old);
     }
 
     @Test

@@ -13,6 +13,7 @@ import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.FileName;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -235,11 +236,45 @@ class ClusterTimeTest {
             String next = cluster.awaitLeader(null);
             awaitReports(cluster, next);
             cluster.stop(next);
-            InProcessCluster.until("the next leader has the time of most wall clocks again", () -> {
-                String leads = cluster.node(cluster.other(next)).view().leader();
-                return leads != null && !leads.equals(next) && !isAhead(cluster.node(leads), 10);
-            });
-            assertThat(putOnce(cluster.node(cluster.other(next)))).isEqualTo(revision);
+            ServedStore heir = cluster.node(cluster.awaitLeader(next));
+            assertThat(putOnce(heir)).isEqualTo(revision);
+            assertThat(isAhead(heir, 10))
+                    .as("an election ignores clocks that were set while their nodes ran")
+                    .isTrue();
+        }
+    }
+
+    /** Only the wall clocks count the pause of virtual machines. Node n3 is off meanwhile, and learns the lag later. */
+    @Test
+    void afterAPauseOfAllMachinesARestartJumpsOnlyByTheTimeWithoutNodes() throws Exception {
+        try (InProcessCluster cluster = new InProcessCluster()) {
+            putOnce(cluster.node(cluster.awaitLeader(null)));
+            cluster.stop("n3");
+            putExpiring(cluster.node(cluster.awaitLeader("n3")), "day", Duration.ofDays(1));
+            InProcessCluster.NAMES.forEach(name -> cluster.setForward(name, Duration.ofHours(8)));
+            putExpiring(cluster.node("n1"), "hour", Duration.ofHours(1));
+            cluster.start("n3");
+            for (String name : InProcessCluster.NAMES) {
+                InProcessCluster.until(
+                        name + " has the lag",
+                        () -> cluster.disk(name)
+                                .disk()
+                                .paths()
+                                .contains(InProcessCluster.DATA.resolve(FileName.CLOCK)));
+            }
+
+            cluster.stopAll();
+            cluster.startAll();
+            putExpiring(cluster.node("n3"), "other", Duration.ofDays(1));
+            awaitAhead(cluster, 0);
+            assertThat(has(cluster.node("n3"), "hour")).isTrue();
+
+            cluster.stopAll();
+            InProcessCluster.NAMES.forEach(name -> cluster.setForward(name, Duration.ofHours(8 + 2)));
+            cluster.startAll();
+            awaitAhead(cluster, 2);
+            InProcessCluster.until("the key of an hour is gone", () -> !has(cluster.node("n3"), "hour"));
+            assertThat(has(cluster.node("n3"), "day")).isTrue();
         }
     }
 

@@ -24,6 +24,7 @@ import dev.varve.replication.transport.CallFuture;
 import dev.varve.storage.Durability;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.engine.ClusterTime;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.log.Log;
@@ -212,12 +213,17 @@ class ShardHostTest {
                         .isInstanceOf(Outcome.Committed.class);
             }
             long later = shards.put(leader, 1, "a") + TimeUnit.HOURS.toMicros(5);
-            NAMES.forEach(node -> cluster.setForward(node, Duration.ofHours(5)));
 
             cluster.start(away);
             assertThat(cluster.node(away).fetchedBytes()).isPositive();
             lead(shards, 1, away);
-            lead(shards, 0, cluster.other(leader, away)); // A new leader of the root jumps to the wall clocks.
+            String heir = cluster.other(leader, away);
+            lead(shards, 0, heir);
+            assertThat(shards.submit(heir, 0, Commands.put(bytes("k"), bytes("k"))))
+                    .isInstanceOf(Outcome.Committed.class);
+            ClusterTime.jumpFirst(shards.replica(heir, 0).store().state(), later);
+            assertThat(shards.submit(heir, 0, Commands.put(bytes("k"), bytes("k"))))
+                    .isInstanceOf(Outcome.Committed.class);
 
             for (String node : NAMES) {
                 until(node + " has the new time", () -> shards.replica(node, 1).timeMicros() > later);

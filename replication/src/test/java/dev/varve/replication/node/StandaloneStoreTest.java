@@ -153,6 +153,29 @@ class StandaloneStoreTest {
         }
     }
 
+    /** The monotonic clock of a paused virtual machine stands still, so the pause is a step of the wall clock. */
+    @ParameterizedTest
+    @ValueSource(ints = {8, 2, -2})
+    void aKeyOfAnHourSurvivesARestartAfterTheWallClockWasSet(int hours) {
+        Duration hour = Duration.ofHours(1);
+        try (ServedStore served = serve()) {
+            put(served, "first");
+            machine.clock().setForward(hour.multipliedBy(hours));
+            compute(served, expiring("hour", hour), expiring("day", hour.multipliedBy(24)));
+        }
+        try (ServedStore served = serve()) {
+            compute(served, expiring("soon", Duration.ofMillis(1)));
+            machine.clock().advance(hour.minusMinutes(1));
+            awaitEnd(served, "soon");
+            assertThat(served.replica().store().get("hour".getBytes(UTF_8))).isNotNull();
+        }
+        machine.clock().advance(hour.multipliedBy(3));
+        try (ServedStore served = serve()) {
+            awaitEnd(served, "hour");
+            assertThat(served.replica().store().get("day".getBytes(UTF_8))).isNotNull();
+        }
+    }
+
     @Test
     void thousandsOfKeysThatEndAtOnceLeaveNoRows() {
         try (ServedStore served = serve()) {

@@ -126,7 +126,8 @@ class ScanCursorsTest {
                 "",
                 newestMessage,
                 false,
-                List.of());
+                List.of(),
+                PeerStatusTable.PeerStatus.UNKNOWN);
         try (Peers network = new Peers()) {
             RaftTransport a = network.start("a");
             RaftTransport b = network.start("b");

@@ -80,7 +80,7 @@ final class NodeComparisons {
                         "The clock of " + offset.node + " is " + Words.length(ahead.abs())
                                 + (ahead.isNegative() ? " behind" : " ahead of") + " that of " + median.node + ".",
                         "Synchronize the clocks of all machines, as with 'timedatectl set-ntp true'. If most are"
-                                + " ahead, keys and secrets expire early."));
+                                + " ahead at a start, keys and secrets expire early."));
             }
         }
         return found;

@@ -5,6 +5,7 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.protocol.BackupHold;
 import dev.varve.service.ServiceException;
 import dev.varve.service.ServiceException.Kind;
+import dev.varve.storage.engine.ClusterTime;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.files.ShippedState.ShippedFile;
@@ -109,7 +110,7 @@ final class BackupHolds {
                 Base64.getEncoder().encodeToString(edits),
                 Integer.toUnsignedLong(Checksum.of(edits, 0, edits.length)),
                 state.environment().wallMicros(),
-                state.log().clock().micros(),
+                state.isSharded() ? state.log().clock().micros() : ClusterTime.expectedMicros(state),
                 held.contents().files().stream()
                         .map(file -> new BackupHold.File(
                                 file.name().toString(), file.sizeBytes(), held.modifiedMicros(file.name())))

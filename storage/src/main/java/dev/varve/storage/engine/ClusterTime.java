@@ -39,13 +39,14 @@ public final class ClusterTime {
      * Jumps to the time of the wall clocks, if that is later, but not by years, and the level of the cluster allows it.
      * Called when the node has begun to lead. May read from disk.
      *
+     * @param wallMicros the time of the wall clocks, less their {@linkplain ClockLag lag}
      * @return by how much it has jumped, in microseconds
      */
     public static long jump(StateMachine state, long wallMicros) {
         if (state.clusterLevel() < ClusterLevel.USERS) {
             return 0;
         }
-        long jump = jumpTo(state, wallMicros);
+        long jump = jumpFirst(state, wallMicros);
         if (jump > FAR_MICROS) {
             logger.warn(
                     "cluster time has jumped forward by {} days, to the time of the wall clocks; if these are wrong,"
@@ -60,7 +61,23 @@ public final class ClusterTime {
      * is no cause for a warning.
      */
     public static long jumpFirst(StateMachine state, long wallMicros) {
-        return jumpTo(state, wallMicros);
+        long jump = jumpTo(state, wallMicros);
+        long led = state.log().clock().ledMicros();
+        if (led != ClusterClock.UNKNOWN) {
+            state.clockLag().observe(led);
+        }
+        return jump;
+    }
+
+    /**
+     * Returns the cluster time of a store without shards, including the jump that a leader would make now. The clock of
+     * a member that has had no leader since its start lacks the time in which the member was off.
+     */
+    public static long expectedMicros(StateMachine state) {
+        long micros = state.log().clock().micros();
+        return state.clusterLevel() < ClusterLevel.USERS
+                ? micros
+                : Math.max(micros, state.clockLag().targetMicros());
     }
 
     /**
@@ -83,10 +100,17 @@ public final class ClusterTime {
         }
     }
 
-    private static long jumpTo(StateMachine state, long wallMicros) {
+    /** Returns whether a wall clock is too far ahead of cluster time to be right. */
+    static boolean isWrong(long clusterMicros, long wallMicros) {
+        return clusterMicros > WRONG_MICROS
+                && wallMicros - clusterMicros > WRONG_MICROS; // A new cluster begins in 1970.
+    }
+
+    /** Jumps without measuring the lag of the wall clock from then on. */
+    static long jumpTo(StateMachine state, long wallMicros) {
         long before = jumpedMicros(state);
         long now = state.log().clock().micros();
-        boolean wrong = now > WRONG_MICROS && wallMicros - now > WRONG_MICROS; // A new cluster begins in 1970.
+        boolean wrong = isWrong(now, wallMicros);
         if (wrong) {
             logger.error(
                     "the wall clock is {} days ahead of the last write in the store. So cluster time goes on from that"

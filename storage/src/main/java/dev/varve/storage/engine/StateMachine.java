@@ -93,6 +93,7 @@ public final class StateMachine implements Closeable {
     private final Holds holds;
     private final Quiet quiet;
     private final IdleFlush idleFlush;
+    private final ClockLag clockLag;
     private volatile long settledRevision;
     private volatile boolean closed;
     private volatile SystemChanges[] systemChanges = {};
@@ -150,6 +151,7 @@ public final class StateMachine implements Closeable {
                     }
                     listener.forced(nanos, writes, bytes);
                 });
+        this.clockLag = new ClockLag(directory, log.state().timeMicros(), this::clusterLevel);
         this.copies = new StateCopies(directory, log, applier, upkeep);
         this.halt = new SplitHalt(directory, applier, copies);
         this.holds = new Holds(log, environment.ticker());
@@ -197,6 +199,7 @@ public final class StateMachine implements Closeable {
                     damages,
                     quiet,
                     () -> {
+                        clockLag.look();
                         memtables.look();
                         holds.look();
                         flushDeletes();
@@ -761,6 +764,11 @@ public final class StateMachine implements Closeable {
         return log.space().segmentBytes();
     }
 
+    /** Returns how far cluster time lags behind the wall clock. */
+    public ClockLag clockLag() {
+        return clockLag;
+    }
+
     /** Reports changes of users. */
     public UserChanges users() {
         return users;
@@ -849,6 +857,7 @@ public final class StateMachine implements Closeable {
     public void closeInOrder() throws IOException {
         holds.close();
         upkeep.close();
+        clockLag.save();
         log.end();
         Segment last = log.activeSegment();
         directory.manifest().append(List.of(new ManifestEdit.Closed(last.id(), last.end())));

@@ -41,7 +41,8 @@ public final class StateOpening {
         StateMachine state =
                 open(StoreDirectory.open(environment, path, null), options, LogOwner.STORE, listener, resources);
         state.log().clock().lead();
-        ClusterTime.jump(state, environment.wallMicros());
+        ClusterTime.jump(state, state.clockLag().targetMicros());
+        state.clockLag().observe(state.log().clock().micros()); // The first write of a new store raises its level.
         return state;
     }
 

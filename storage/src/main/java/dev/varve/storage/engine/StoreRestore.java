@@ -160,7 +160,7 @@ public final class StoreRestore implements Closeable {
     /** Ends the replay, and lets cluster time jump forward as at the start of a server. Returns the time. */
     public long jumpTo(long timeMicros) throws IOException {
         ClusterClock clock = lead();
-        ClusterTime.jumpFirst(state(), timeMicros);
+        ClusterTime.jumpTo(state(), timeMicros);
         return clock.micros();
     }
 

@@ -114,6 +114,8 @@ public final class StoreDirectory implements Closeable {
                 || name.startsWith(FileName.ADMIN_SECRET)
                 || name.equals(FileName.JOURNAL)
                 || name.equals(FileName.JOURNAL + FileName.TEMPORARY_SUFFIX)
+                || name.equals(FileName.CLOCK)
+                || name.equals(FileName.CLOCK + FileName.TEMPORARY_SUFFIX)
                 || name.equals("lost+found")
                 || name.startsWith(".");
     }

@@ -37,7 +37,8 @@ public final class ClusterClock {
 
     private static final long SLOW_PARTS = 1000;
 
-    private static final long UNKNOWN = -1;
+    /** Stands for a time, or a sum of jumps, that this node does not know. */
+    public static final long UNKNOWN = -1;
 
     private final Ticker ticker;
 
@@ -68,6 +69,12 @@ public final class ClusterClock {
     public long steadyMicros() {
         Point now = now();
         return micros(now, ticker.elapsedNanos()) - Math.max(0, now.jumpedMicros);
+    }
+
+    /** Returns the time if this node leads it and has decided on its first jump, otherwise {@link #UNKNOWN}. */
+    public long ledMicros() {
+        Point leading = led;
+        return leading == null || leading.jumpedMicros == UNKNOWN ? UNKNOWN : micros(leading, ticker.elapsedNanos());
     }
 
     private Point now() {
