@@ -12,10 +12,13 @@ import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.io.Environment;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.function.Predicate;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -167,6 +170,30 @@ class CheckpointTest {
             machine.files().delete(COPY.resolve("letter"));
             store.checkpoint(COPY);
             assertThatThrownBy(() -> store.checkpoint(COPY)).hasMessageContaining("is not empty");
+        }
+    }
+
+    /** That is the rule of Windows. Without any rights, the unfinished copy stays for the next attempt to remove. */
+    @Test
+    void aCopyIsMadeWhereADirectoryWithAnOpenFileCannotBeRenamed() throws IOException {
+        SimulatedEnvironment machine = SimulatedEnvironment.create(4);
+        SimulatedFileSystem files = machine.files();
+        Predicate<IoCall> renames =
+                call -> call.kind() == CallKind.RENAME && call.path().equals(COPIES.resolve("copy.tmp"));
+        try (CheckedStore checked = CheckedStore.open(machine, Scenario.OPTIONS)) {
+            checked.store().put(new byte[] {1}, new byte[1]);
+            files.faults().failFrom(renames, 1, () -> new AccessDeniedException("copy.tmp"));
+            assertThatThrownBy(() -> checked.store().checkpoint(COPY)).isInstanceOf(StoreException.class);
+            assertThat(files.exists(COPY)).isFalse();
+
+            files.faults().heal();
+            files.faults()
+                    .failFrom(
+                            renames.and(_ -> Collections.frequency(files.openFiles(), "LOCK") > 1),
+                            1,
+                            () -> new AccessDeniedException("copy.tmp"));
+            assertThat(checked.store().checkpoint(COPY)).isEqualTo(1);
+            assertThat(files.list(COPIES)).containsExactly("copy");
         }
     }
 

@@ -128,6 +128,24 @@ class ClockLagTest {
     }
 
     @Test
+    void aCopyHasTheLagAlsoAfterAnUnfinishedCopy() throws IOException {
+        Path copy = Path.of("/copy");
+        machine.files().createDirectories(Path.of("/copy.tmp"));
+        ClockFile.write(machine.files(), Path.of("/copy.tmp"), 5_000_000);
+        long copied;
+        try (Store store = open()) {
+            clock.setForward(ofHours(8));
+            store.put(KEY, KEY);
+            copied = micros(store);
+            store.checkpoint(copy);
+        }
+        clock.advance(ofHours(1));
+        try (Store store = Store.open(copy, SMALL, machine.environment())) {
+            assertThat(minutes(micros(store) - copied)).isEqualTo(ofHours(1));
+        }
+    }
+
+    @Test
     void aClockThatIsCorrectedBetweenTwoRunsExpiresNothingEarly() {
         long stopped = runWithStep(ofHours(-2));
         clock.setForward(ofHours(2));

@@ -95,6 +95,11 @@ public final class ClockLag {
         return wallMicros - lagMicros(wallMicros);
     }
 
+    /** Returns the lag in microseconds. */
+    long micros() {
+        return level.getAsInt() < ClusterLevel.USERS ? 0 : lagMicros(environment.wallMicros());
+    }
+
     /** The wall clock must be read first: a pause before the second reading then makes the lag smaller, not larger. */
     private long lagMicros(long wallMicros) {
         Observed from = observed;
@@ -116,10 +121,10 @@ public final class ClockLag {
 
     /** Writes the file if the lag has changed. A failure is only logged, since the store works without the file. */
     synchronized void save() {
-        if (observed == null || level.getAsInt() < ClusterLevel.USERS) {
+        if (observed == null) {
             return;
         }
-        long lag = lagMicros(environment.wallMicros());
+        long lag = micros();
         if (!inDoubt && Math.abs(lag - savedMicros) <= ClockFile.TOLERANCE_MICROS) {
             return;
         }

@@ -31,9 +31,10 @@ final class StateCopies {
     }
 
     /** See {@link StateMachine#copyTo}. */
-    long copyTo(Path target) throws IOException {
+    long copyTo(Path target, long lagMicros) throws IOException {
         try (VersionEditor.Pinned pinned = pinFresh()) {
-            new StoreCopy(directory.environment(), directory.path(), log.segments(), pinned.state()).write(target);
+            new StoreCopy(directory.environment(), directory.path(), log.segments(), pinned.state())
+                    .write(target, lagMicros);
             ReplayStart checkpoint = pinned.state().replayStart();
             return checkpoint == null ? 0 : checkpoint.revision();
         }

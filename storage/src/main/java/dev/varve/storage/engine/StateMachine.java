@@ -676,7 +676,7 @@ public final class StateMachine implements Closeable {
      * @return the last revision in the copy
      */
     public long copyTo(Path target) throws IOException {
-        return copies.copyTo(target);
+        return copies.copyTo(target, clockLag.micros());
     }
 
     /**

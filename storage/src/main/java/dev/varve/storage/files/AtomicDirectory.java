@@ -3,6 +3,7 @@ package dev.varve.storage.files;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.FileSystem;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Path;
 import java.util.List;
 import org.slf4j.Logger;
@@ -48,15 +49,26 @@ final class AtomicDirectory {
         requireOurs(temporary);
         files.createDirectories(temporary);
         AutoCloseable lock = lock(temporary);
+        boolean locked = true;
         try {
             removeLeftovers(temporary);
             contents.fill(temporary);
-            files.rename(temporary, target);
+            try {
+                files.rename(temporary, target);
+            } catch (AccessDeniedException e) { // Windows renames no directory that has an open file.
+                locked = false;
+                StoreDirectory.unlock(lock);
+                files.rename(temporary, target);
+            }
         } catch (IOException | RuntimeException e) {
-            abandon(temporary);
+            if (locked) { // Otherwise another copy may have begun there.
+                abandon(temporary);
+            }
             throw e;
         } finally {
-            StoreDirectory.unlock(lock);
+            if (locked) {
+                StoreDirectory.unlock(lock);
+            }
         }
         files.syncDirectory(parent);
     }
@@ -95,7 +107,7 @@ final class AtomicDirectory {
         String stem = name.endsWith(FileName.TEMPORARY_SUFFIX)
                 ? name.substring(0, name.length() - FileName.TEMPORARY_SUFFIX.length())
                 : name;
-        return FileName.parse(stem).isPresent();
+        return FileName.parse(stem).isPresent() || stem.equals(FileName.CLOCK);
     }
 
     /** Removes an incomplete copy as far as possible. */

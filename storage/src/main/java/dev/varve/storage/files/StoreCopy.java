@@ -65,10 +65,16 @@ public final class StoreCopy {
      * Writes the copy.
      *
      * @param target a directory that is empty or does not exist
+     * @param lagMicros what the copy's {@link ClockFile} says
      * @throws UnusableDirectoryException if the target is anything else
      */
-    public void write(Path target) throws IOException {
-        new AtomicDirectory(files).write(target, this::fill);
+    public void write(Path target, long lagMicros) throws IOException {
+        new AtomicDirectory(files).write(target, directory -> {
+            if (lagMicros > 0) {
+                ClockFile.write(files, directory, lagMicros);
+            }
+            fill(directory);
+        });
     }
 
     /**

@@ -25,7 +25,7 @@ import java.util.concurrent.TimeUnit;
  */
 final class ChannelFile implements StoreFile {
 
-    private static final boolean WINDOWS = System.getProperty("os.name").startsWith("Windows");
+    static final boolean WINDOWS = System.getProperty("os.name").startsWith("Windows");
 
     private static final ExecutorService CALLING_THREAD = new CallingThread();
 

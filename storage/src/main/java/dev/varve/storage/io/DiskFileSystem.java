@@ -9,6 +9,7 @@ import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
@@ -165,6 +166,9 @@ public final class DiskFileSystem implements FileSystem {
 
     @Override
     public void rename(Path from, Path to) throws IOException {
+        if (ChannelFile.WINDOWS && Files.isDirectory(from) && Files.isDirectory(to, LinkOption.NOFOLLOW_LINKS)) {
+            Files.delete(to); // Windows replaces no directory, even an empty one.
+        }
         Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
     }
 

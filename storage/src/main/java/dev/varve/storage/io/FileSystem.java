@@ -83,7 +83,7 @@ public interface FileSystem {
 
     /**
      * Renames a file or directory within one directory. Atomically replaces an existing target; a target directory must
-     * be empty.
+     * be empty. Windows refuses if the target is open, or if the directory has an open file.
      */
     void rename(Path from, Path to) throws IOException;
 

@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Direct system calls on files. Java's channels do not offer all of them: fallocate(2), madvise(2), and preadv2(2) with
- * {@code RWF_NOWAIT}, which reads from the page cache or not at all. Interrupts do not affect these calls. A call blocks the carrier thread of a virtual thread.
+ * {@code RWF_NOWAIT}, which reads from the page cache or not at all. Interrupts do not affect these calls. A call
+ * blocks the carrier thread of a virtual thread.
  *
  * <p>The calls need native access. The JVM allows it by default, with a warning unless it was started with
  * {@code --enable-native-access}. It refuses if it was started with {@code --illegal-native-access=deny}. Then, and on
