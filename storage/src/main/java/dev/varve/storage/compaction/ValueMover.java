@@ -220,8 +220,9 @@ final class ValueMover {
         int offset = LogPosition.offset(row.entry.position());
         int length = (int) (end(row) - offset);
         try {
-            // A copy, so that the gaps can be freed.
-            byte[] own = Arrays.copyOfRange(bytes, offset - from, offset - from + length);
+            // A copy, so that the gaps can be freed. A value that was read alone has none.
+            byte[] own =
+                    length == bytes.length ? bytes : Arrays.copyOfRange(bytes, offset - from, offset - from + length);
             FrameCursor frame =
                     FrameCursor.stored(ByteBuffer.wrap(own).order(ByteOrder.LITTLE_ENDIAN), segment.name(), offset);
             if (!frame.next() || frame.length() != length || !agree(frame, row)) {

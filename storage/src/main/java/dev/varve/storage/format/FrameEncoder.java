@@ -16,6 +16,9 @@ public final class FrameEncoder {
     /** A large write gets room for the rows of its request, so that it need not be copied for them. */
     private static final int ROWS_BYTES = 512;
 
+    /** A large array has this many bytes behind the frames, so that Raft can make an entry of it without a copy. */
+    private static final int SPARE_BYTES = 128;
+
     private static final int U16_MAX = 0xffff;
 
     private static final byte[] NOTHING = {};
@@ -36,8 +39,11 @@ public final class FrameEncoder {
         bytes = allocate(expectedBytes < LARGE_BYTES ? Math.max(64, expectedBytes) : expectedBytes + ROWS_BYTES);
     }
 
-    private static ByteBuffer allocate(int size) {
-        return ByteBuffer.wrap(new byte[size]).order(ByteOrder.LITTLE_ENDIAN);
+    static ByteBuffer allocate(int size) {
+        ByteBuffer bytes = size < LARGE_BYTES
+                ? ByteBuffer.allocate(size)
+                : ByteBuffer.allocate(size + SPARE_BYTES).slice(0, size);
+        return bytes.order(ByteOrder.LITTLE_ENDIAN);
     }
 
     /** Adds a frame without a deadline: see {@link #add(byte, boolean, int, byte[], byte[], long)}. */
@@ -147,8 +153,8 @@ public final class FrameEncoder {
         if (needed > bytes.capacity()) {
 
             long step = bytes.capacity() < LARGE_BYTES ? bytes.capacity() : bytes.capacity() / 8;
-            ByteBuffer larger =
-                    allocate(Math.max(needed, (int) Math.min(Integer.MAX_VALUE - 16, bytes.capacity() + step)));
+            ByteBuffer larger = allocate(
+                    Math.max(needed, (int) Math.min(Integer.MAX_VALUE - 16 - SPARE_BYTES, bytes.capacity() + step)));
             larger.put(bytes.flip());
             bytes = larger;
         }

@@ -86,7 +86,7 @@ public final class WriteParts {
     /** Returns a new payload of a part, with plain checksums. */
     public ByteBuffer part(int number) {
         Cut cut = cuts.get(number);
-        ByteBuffer part = ByteBuffer.allocate(sizeBytes(number)).order(ByteOrder.LITTLE_ENDIAN);
+        ByteBuffer part = FrameEncoder.allocate(sizeBytes(number));
         part.put(mark(FrameKind.PART, number).payload())
                 .put(payload.slice(cut.offset, cut.bytes))
                 .flip();

@@ -81,21 +81,10 @@ final class EntryReader {
             throw new CorruptionException(segment.name().toString(), offset, scanner.trouble());
         }
         RecordHeader header = scanner.header();
+        ByteBuffer frames = scanner.payload(); // No further record is read into this window.
+        LogWriter.salt(frames, 0, frames.limit(), segment.id(), offset + RecordHeader.BYTES);
         return new LogEntry(
-                header.type(),
-                header.index(),
-                header.term(),
-                header.timeMicros(),
-                header.firstRevision(),
-                unsalted(scanner.payload(), segment.id(), offset + RecordHeader.BYTES));
-    }
-
-    /** Returns a copy of frames from a segment, with plain checksums. */
-    static ByteBuffer unsalted(ByteBuffer payload, long segmentId, int base) {
-        ByteBuffer copy = ByteBuffer.allocate(payload.limit()).order(ByteOrder.LITTLE_ENDIAN);
-        copy.put(payload.duplicate()).flip();
-        LogWriter.salt(copy, 0, copy.limit(), segmentId, base);
-        return copy;
+                header.type(), header.index(), header.term(), header.timeMicros(), header.firstRevision(), frames);
     }
 
     private static RecordHeader header(Segment segment, int offset) throws IOException {

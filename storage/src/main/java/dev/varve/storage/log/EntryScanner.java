@@ -106,10 +106,14 @@ public final class EntryScanner {
         while (frames.next()) {
             // next() verifies the frame.
         }
-        ByteBuffer plain = EntryReader.unsalted(
-                window.slice(offset - windowStart + RecordHeader.BYTES, length - RecordHeader.BYTES),
-                requireNonNull(segment).id(),
-                offset + RecordHeader.BYTES);
+        ByteBuffer plain = window.slice(offset - windowStart + RecordHeader.BYTES, length - RecordHeader.BYTES);
+        if (length > WINDOW_BYTES) { // The window has only this record, so the entry takes it over.
+            window = NOTHING;
+        } else {
+            plain = ByteBuffer.allocate(plain.limit()).put(plain).flip();
+        }
+        plain.order(ByteOrder.LITTLE_ENDIAN);
+        LogWriter.salt(plain, 0, plain.limit(), requireNonNull(segment).id(), offset + RecordHeader.BYTES);
         return new LogEntry(header.type(), index, header.term(), header.timeMicros(), header.firstRevision(), plain);
     }
 

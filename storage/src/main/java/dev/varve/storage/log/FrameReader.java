@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * Reads and verifies single values. Allocates only the value itself, and is reused between reads. Not thread-safe.
  *
  * <p>If the file is mapped, the value is copied in two pieces: the frame's header with the key, and the value.
- * Otherwise one system call reads the frame.
+ * Otherwise one system call reads a small frame, and two read the pieces of a large one.
  */
 public final class FrameReader {
 
@@ -59,20 +59,26 @@ public final class FrameReader {
 
         boolean compressed = (flags & Frames.CODEC_MASK) != Frames.NO_CODEC;
         try {
-            if (reach != ReadMode.MEMORY && segment.file().readMapped(head, 0, headLength, offset)) {
+            boolean mapped = reach != ReadMode.MEMORY && segment.file().readMapped(head, 0, headLength, offset);
+            if (mapped || (storedLength > LARGEST_KEPT && read(segment, offset, head, headLength, reach))) {
                 byte[] stored = compressed ? room(storedLength) : new byte[storedLength];
-                if (segment.file().readMapped(stored, 0, storedLength, (long) offset + headLength)) {
-                    verify(segment, offset, headLength, stored, 0, storedLength);
-                    requireMatch(segment, offset, key, flags, deadlineMicros, headLength, originalLength);
-                    return compressed
-                            ? decompress(segment, offset, flags, stored, 0, storedLength, originalLength)
-                            : stored;
+                int from = offset + headLength;
+                if (!(mapped && segment.file().readMapped(stored, 0, storedLength, from))
+                        && !read(segment, from, stored, storedLength, reach)) {
+                    return null;
                 }
+                verify(segment, offset, headLength, stored, 0, storedLength);
+                requireMatch(segment, offset, key, flags, deadlineMicros, headLength, originalLength);
+                return compressed
+                        ? decompress(segment, offset, flags, stored, 0, storedLength, originalLength)
+                        : stored;
+            } else if (reach == ReadMode.MAPPING || storedLength > LARGEST_KEPT) {
+                return null;
             }
-            byte[] frame = reach == ReadMode.MAPPING ? null : read(segment, offset, headLength + storedLength, reach);
-            return frame == null
-                    ? null
-                    : valueIn(frame, 0, segment, offset, key, flags, deadlineMicros, storedLength, originalLength);
+            byte[] frame = room(headLength + storedLength);
+            return read(segment, offset, frame, headLength + storedLength, reach)
+                    ? valueIn(frame, 0, segment, offset, key, flags, deadlineMicros, storedLength, originalLength)
+                    : null;
         } catch (InternalError e) {
             throw CorruptionException.unreadable(segment.name().toString(), offset, new IOException(e));
         }
@@ -137,18 +143,19 @@ public final class FrameReader {
         }
     }
 
-    /** Returns an array that starts with the frame; null if {@code reach} does not allow to read it. */
-    private byte @Nullable [] read(Segment segment, int offset, int length, ReadMode reach) throws IOException {
-        byte[] bytes = room(length);
-        ByteBuffer frame = ByteBuffer.wrap(bytes, 0, length);
+    /** Fills the start of an array from the file. Returns false if {@code reach} does not allow that. */
+    private static boolean read(Segment segment, int offset, byte[] target, int length, ReadMode reach)
+            throws IOException {
+        if (reach == ReadMode.MAPPING) {
+            return false;
+        }
+        ByteBuffer bytes = ByteBuffer.wrap(target, 0, length);
         if (reach == ReadMode.MEMORY) {
-            if (!segment.file().readResident(frame, offset)) {
-                return null;
-            }
-        } else if (segment.read(frame, offset) < length) {
+            return segment.file().readResident(bytes, offset);
+        } else if (segment.read(bytes, offset) < length) {
             throw damaged(segment, offset, "the file ends within a value");
         }
-        return bytes;
+        return true;
     }
 
     private byte[] room(int length) {

@@ -119,6 +119,11 @@ public final class LogScanner {
         return true;
     }
 
+    /** Returns the header of the next record without reading its frames, or null if there is no valid one. */
+    public @Nullable RecordHeader peek() throws IOException {
+        return fill(RecordHeader.BYTES) ? RecordHeader.read(window, offset - windowStart, segment.id(), offset) : null;
+    }
+
     /** Makes {@code bytes} bytes from {@link #offset} available in the window. Returns false if the file has fewer. */
     private boolean fill(int bytes) throws IOException {
         int have = windowStart + window.limit() - offset;

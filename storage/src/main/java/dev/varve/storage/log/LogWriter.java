@@ -45,6 +45,9 @@ final class LogWriter {
      */
     private static final int MAX_BYTES_TO_WRITE_AHEAD = 16 << 10;
 
+    /** A larger record is copied and written in pieces of this size, so it needs no second copy of its own size. */
+    static final int PIECE_BYTES = 1 << 20;
+
     /** The usual size is a moving average over about this many groups. */
     private static final int USUAL_GROUPS = 8;
 
@@ -119,7 +122,7 @@ final class LogWriter {
         private int records;
         private long bytes;
 
-        /** The share of {@link #bytes} that is copied only when it is written. */
+        /** The share of {@link #bytes} that belongs to parts of large writes. */
         private long partBytes;
 
         boolean isEmpty() {
@@ -139,8 +142,8 @@ final class LogWriter {
         private ByteBuffer bytes;
         private boolean seals;
 
-        /** Encodes the run's only record when it is written; null if {@link #bytes} has the records. */
-        private @Nullable Supplier<ByteBuffer> part;
+        /** The run's only record; null if {@link #bytes} has the records. */
+        private @Nullable Deferred deferred;
 
         Run(Segment segment, int offset, ByteBuffer bytes) {
             this.segment = segment;
@@ -149,10 +152,13 @@ final class LogWriter {
         }
     }
 
+    /** A record that is copied only when it is written: a large one, or a part of a large write. */
+    private record Deferred(RecordHeader header, Supplier<ByteBuffer> frames, boolean isPart) {}
+
     /**
      * Appends a record after the last one.
      *
-     * @param frames the frames of the record, or null for none
+     * @param frames the frames of the record, or null for none. They must not change until they are written
      * @param claim how much of the reserve for deletes the record may use
      * @return its {@link LogPosition}
      * @throws IoErrors.DiskFullException if the segment is full and there is no space for another; the log is unchanged
@@ -170,6 +176,11 @@ final class LogWriter {
             throws IOException {
         int length = RecordHeader.BYTES + (frames == null ? 0 : frames.limit());
         makeRoom(index, term, timeMicros, firstRevision, length, claim);
+        if (frames != null && length > PIECE_BYTES) {
+            RecordHeader header = new RecordHeader(
+                    length, group, type, index, term, timeMicros, firstRevision, active.durableEnd(), frameCount);
+            return defer(new Deferred(header, () -> frames, false));
+        }
         provide(length);
         long position = LogPosition.of(active.number(), appendOffset);
         try {
@@ -229,17 +240,17 @@ final class LogWriter {
                 after.nextRevision(),
                 active.durableEnd(),
                 parts.frames(number));
-        Run run = new Run(active, appendOffset, ByteBuffer.allocate(0));
-        run.part = () -> {
-            ByteBuffer bytes = buffer(length);
-            encode(bytes, header, parts.part(number), run.segment.id(), run.offset);
-            return bytes;
-        };
-        pending.runs.add(run);
-        appendOffset = run.offset + length;
-        pending.records++;
-        pending.bytes += length;
         pending.partBytes += length;
+        return defer(new Deferred(header, () -> parts.part(number), true));
+    }
+
+    private long defer(Deferred record) {
+        Run run = new Run(active, appendOffset, ByteBuffer.allocate(0));
+        run.deferred = record;
+        pending.runs.add(run);
+        appendOffset = run.offset + record.header().length();
+        pending.records++;
+        pending.bytes += record.header().length();
         return LogPosition.of(active.number(), run.offset);
     }
 
@@ -363,7 +374,7 @@ final class LogWriter {
     /** Returns the buffer of the current run, with this many bytes free at its position. */
     private ByteBuffer room(int bytes) {
         Run run = pending.runs.isEmpty() ? null : pending.runs.getLast();
-        if (run == null || run.segment != active || run.part != null) {
+        if (run == null || run.segment != active || run.deferred != null) {
             run = new Run(active, appendOffset, buffer(bytes));
             pending.runs.add(run);
         }
@@ -396,7 +407,7 @@ final class LogWriter {
         return active;
     }
 
-    /** Returns the number of bytes that were copied and not yet taken. It is 0 only if no record is pending. */
+    /** Returns the bytes that were appended and not yet taken, without parts. It is 0 only if no record is pending. */
     long pendingBytes() {
         return pending.bytes - pending.partBytes;
     }
@@ -440,16 +451,24 @@ final class LogWriter {
         try {
             for (Run run : batch.runs) {
                 Segment segment = run.segment;
-                ByteBuffer bytes = run.part == null ? run.bytes : run.part.get();
-                int end = run.offset + bytes.position();
-                patient.write(segment.file(), bytes.flip(), run.offset, !force && !run.seals);
-                buffers.giveBack(bytes);
+                Deferred deferred = run.deferred;
+                int end = run.offset
+                        + (deferred == null
+                                ? run.bytes.position()
+                                : deferred.header().length());
+                if (deferred == null) {
+                    patient.write(segment.file(), run.bytes.flip(), run.offset, !force && !run.seals);
+                    buffers.giveBack(run.bytes);
+                } else {
+                    writeInPieces(run, deferred, !force);
+                }
                 segment.written(end);
                 if (force && !run.seals && Math.max(batch.bytes, usualBytes) <= MAX_BYTES_TO_WRITE_AHEAD) {
                     segment.writeAhead();
                 }
                 written = segment;
-                if (force && run.part != null && isForceDue()) { // One long fsync would look like a stalled disk.
+                // One long fsync would look like a stalled disk.
+                if (force && deferred != null && deferred.isPart() && isForceDue()) {
                     force(segment, 0, 0);
                     partForces.incrementAndGet();
                 }
@@ -469,6 +488,26 @@ final class LogWriter {
                 diskWaits.end(ticker.nanos());
             }
         }
+    }
+
+    private void writeInPieces(Run run, Deferred record, boolean lazily) throws IOException {
+        ByteBuffer frames = record.frames().get().duplicate().order(ByteOrder.LITTLE_ENDIAN);
+        int pieceBytes = Math.min(record.header().length(), PIECE_BYTES);
+        ByteBuffer piece = buffer(pieceBytes);
+        encode(piece, record.header(), null, run.segment.id(), run.offset);
+        int base = run.offset + RecordHeader.BYTES;
+        int frame = 0;
+        for (int from = 0; from < frames.limit(); piece.clear()) {
+            int shift = piece.position() - from;
+            int to = Math.min(frames.limit(), pieceBytes - shift);
+            piece.put(frames.slice(from, to - from));
+            for (; frame + Integer.BYTES <= to; frame += (int) Frames.length(frames, frame)) {
+                piece.putInt(frame + shift, frames.getInt(frame) ^ Checksum.salt(run.segment.id(), base + frame));
+            }
+            from = Math.min(to, frame); // A checksum that was cut goes into the next piece.
+            patient.write(run.segment.file(), piece.position(0).limit(from + shift), base - shift, lazily);
+        }
+        buffers.giveBack(piece);
     }
 
     long partForces() {

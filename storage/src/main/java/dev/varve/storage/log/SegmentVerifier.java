@@ -2,6 +2,7 @@ package dev.varve.storage.log;
 
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileHeader;
+import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.StoreId;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -66,7 +67,9 @@ public final class SegmentVerifier {
         ValueSegmentScanner scanner = new ValueSegmentScanner(segment.file(), segment.name());
         int reported = 0;
         while (scanner.next()) {
-            scanner.frame().originalValue();
+            if (scanner.frame().codec() != Frames.NO_CODEC) {
+                scanner.frame().originalValue();
+            }
             reported = report(reported, (int) scanner.offset());
         }
         progress.accept(scanner.offset() - reported);

@@ -27,6 +27,9 @@ import java.util.concurrent.Executor;
  * <p>A limit must not stop all work of its purpose. So a lone account may exceed the part of transfers, of requests, or
  * of direct buffers. And the node's own work always goes on: its first account is served even beyond the capacity.
  *
+ * <p>The requests of other nodes have no part of the capacity, since two nodes that forward to each other would wait
+ * for each other's memory. While they hold some, the other purposes get that much less, unless they hold little.
+ *
  * <p>Thread-safe. The lock is a leaf: no other code runs under it, so callers may hold any lock.
  */
 @SuppressWarnings("EnumOrdinal") // The ordinals index an array, and are never stored.
@@ -49,6 +52,7 @@ public final class Allocator {
     private final long clientBytes;
     private final long requestBytes;
     private final long transferBytes;
+    private final long peerBytes;
     private final long directBytes;
     private final Executor wakeUps;
 
@@ -73,6 +77,7 @@ public final class Allocator {
         this.clientBytes = capacityBytes - reserveBytes;
         this.requestBytes = clientBytes * 4 / 9;
         this.transferBytes = heap / 16;
+        this.peerBytes = heap / 4;
         this.directBytes = heap / 3;
         this.wakeUps = wakeUps;
     }
@@ -98,6 +103,7 @@ public final class Allocator {
         return switch (purpose) {
             case TRANSFER -> transferBytes;
             case REQUEST -> requestBytes;
+            case PEER -> peerBytes;
             case WORK -> clientBytes - requestBytes;
             case NODE -> capacityBytes - clientBytes;
             case DIRECT -> directBytes;
@@ -207,12 +213,15 @@ public final class Allocator {
         long clients = usedBytes(Purpose.REQUEST) + usedBytes(Purpose.WORK) + bytes;
         boolean inHeap = clients + usedBytes(Purpose.NODE) <= capacityBytes;
         boolean inPart = own + bytes <= sureBytes(account.purpose);
+        long peers = usedBytes(Purpose.PEER);
+        boolean besidePeers = clients + usedBytes(Purpose.NODE) + peers <= capacityBytes;
         return switch (account.purpose) {
-            case TRANSFER, DIRECT -> inPart || own == 0;
+            case TRANSFER, PEER, DIRECT -> inPart || own == 0;
             // Idle connections may hold a little for days, so a request counts as alone beside that.
-            case REQUEST -> inHeap && clients <= clientBytes && (inPart || own <= requestBytes / 4);
-            case WORK -> inHeap && clients <= clientBytes;
-            case NODE -> inHeap || own == account.heldBytes;
+            case REQUEST ->
+                inHeap && clients <= clientBytes && (own + bytes + peers <= requestBytes || own <= requestBytes / 4);
+            case WORK -> inHeap && clients <= clientBytes && (besidePeers || own <= sureBytes(Purpose.WORK) / 4);
+            case NODE -> besidePeers || own == account.heldBytes;
         };
     }
 

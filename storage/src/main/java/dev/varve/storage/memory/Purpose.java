@@ -6,6 +6,8 @@ public enum Purpose {
     TRANSFER,
     /** The arguments and the replies of requests. They leave enough for the largest {@link #WORK}. */
     REQUEST,
+    /** The large requests of other nodes, until they are answered. They are refused rather than kept waiting. */
+    PEER,
     /** What a read, a write or a script needs while it runs. It may use all that requests leave. */
     WORK,
     /** Raft, flushes and merges. They have a reserve that clients cannot take, and may use all that clients leave. */

@@ -86,7 +86,13 @@ public final class ValueFetcher implements RangeReader.Values {
     }
 
     /** Values of one segment that are read together. */
-    private record Run(Segment segment, int from, int to, List<RangeItem> items) {}
+    private record Run(Segment segment, int from, int to, List<RangeItem> items) {
+
+        /** Returns whether this is one large value. It is read into its own array, without a copy of its frame. */
+        boolean isLarge() {
+            return items.size() == 1 && to - from > RUN_BYTES;
+        }
+    }
 
     private List<Run> runs(List<RangeItem> cold) throws IOException {
         cold.sort(Comparator.comparingLong(item -> item.entry().position()));
@@ -115,6 +121,9 @@ public final class ValueFetcher implements RangeReader.Values {
     /** Reads a run from memory; false if it is not in memory, or if there is an error, which {@link #read} reports. */
     private boolean tryRead(Run run) {
         try {
+            if (run.isLarge()) {
+                return read(run.items.getFirst(), ReadMode.MEMORY);
+            }
             byte[] bytes = run.segment.readResidentBytes(run.from, run.to - run.from);
             if (bytes == null) {
                 return false;
@@ -128,6 +137,10 @@ public final class ValueFetcher implements RangeReader.Values {
 
     private void read(Run run) {
         try {
+            if (run.isLarge()) {
+                read(run.items.getFirst(), ReadMode.DEVICE);
+                return;
+            }
             byte[] bytes = run.segment.readBytes(run.from, run.to - run.from);
             run.items.forEach(item -> readIn(bytes, run.from, item));
         } catch (IOException e) { // One of the values may be unreadable, or only the bytes between them.

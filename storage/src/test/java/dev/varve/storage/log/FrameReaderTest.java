@@ -4,8 +4,10 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.sun.management.ThreadMXBean;
 import dev.varve.storage.format.Checksum;
 import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -13,6 +15,8 @@ import dev.varve.storage.io.DiskFileSystem;
 import dev.varve.storage.io.NeedsLinuxCalls;
 import dev.varve.storage.io.StoreFile;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Random;
@@ -89,6 +93,25 @@ class FrameReaderTest {
     /** Only the system calls of Linux map a file. They may still not know what is in memory. */
     private static boolean finds(ReadMode reach) {
         return reach == ReadMode.DEVICE || (reach == ReadMode.MAPPING && NeedsLinuxCalls.Condition.isMet());
+    }
+
+    @Test
+    void aLargeValueOfAFileThatIsNotMappedIsAllocatedOnce() throws IOException {
+        byte[] value = value(900_000);
+        StoreFile mapped = segment(FrameKind.PUT, value).file();
+        StoreFile file = (StoreFile) Proxy.newProxyInstance(
+                StoreFile.class.getClassLoader(),
+                new Class<?>[] {StoreFile.class},
+                (_, method, arguments) ->
+                        method.getName().equals("readMapped") ? false : method.invoke(mapped, arguments));
+        Segment segment = new Segment(FileKind.LOG, 1, ID, file, CAPACITY);
+        assertThat(read(segment, value.length, ReadMode.DEVICE)).isEqualTo(value);
+        ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+        long before = threads.getCurrentThreadAllocatedBytes();
+
+        read(segment, value.length, ReadMode.DEVICE);
+
+        assertThat(threads.getCurrentThreadAllocatedBytes() - before).isLessThan(1_200_000);
     }
 
     @Test

@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FrameCursor;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.FrameKind;
+import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.io.DiskFileSystem;
@@ -91,6 +94,54 @@ class LogTest {
             reopen();
         }
         assertThat(log.recovered().records()).isGreaterThanOrEqualTo(300);
+    }
+
+    /** The second frame begins at each offset around the end of the first piece. */
+    @Test
+    void aLargeRecordIsWrittenInPieces() throws IOException {
+        List<LogEntry> entries = new ArrayList<>();
+        for (int cut = -1; cut <= 5; cut++) {
+            int firstBytes = LogWriter.PIECE_BYTES - RecordHeader.BYTES - Frames.HEADER_BYTES - cut;
+            FrameEncoder frames = new FrameEncoder(0)
+                    .add(FrameKind.PUT, true, Frames.USER, new byte[0], new byte[firstBytes])
+                    .add(FrameKind.PUT, false, Frames.USER, new byte[1], new byte[cut == 2 ? 3 << 19 : 0])
+                    .add(FrameKind.PUT, false, Frames.USER, new byte[2], new byte[9]);
+            entries.add(new LogEntry(RecordType.WRITES, entries.size() + 1, 1, 1, 0, frames.payload()));
+            entries.add(TestLog.put(entries.size() + 1));
+        }
+        log.append(entries);
+
+        reopen();
+        for (LogEntry entry : entries) {
+            assertThat(Objects.requireNonNull(log.entry(entry.index())).payload())
+                    .isEqualTo(entry.payload());
+        }
+    }
+
+    @Test
+    void aLargeRecordWhoseLaterPieceFailsIsNotInTheLog() throws IOException {
+        log.close();
+        Thread writer = Thread.currentThread();
+        AtomicInteger piecesLeft = new AtomicInteger();
+        FileSystem disk = InterceptedFiles.wrap(DiskFileSystem.instance(), (method, bytes) -> {
+            if (method.equals("write") && Thread.currentThread().equals(writer) && piecesLeft.decrementAndGet() == 0) {
+                throw new IOException("Input/output error");
+            }
+        });
+        log = files.open(disk, Ticker.system(), (header, position, payload) -> {});
+        append(1, 1);
+        byte[] value = new byte[5 << 19];
+        Arrays.fill(value, (byte) 7);
+        piecesLeft.set(3);
+
+        assertThatThrownBy(() -> log.append(List.of(TestLog.put(2, 1, "large", value))))
+                .isInstanceOf(OutcomeUnknownException.class);
+
+        assertThatThrownBy(() -> append(3, 3)).isInstanceOf(LogFailedException.class);
+        reopen();
+        assertThat(log.lastIndex()).isEqualTo(1);
+        append(2, 2);
+        assertThat(value(2)).containsExactly(2);
     }
 
     @Test

@@ -54,6 +54,24 @@ class AllocatorTest {
     }
 
     @Test
+    void theRequestsOfOtherNodesSlowAllOtherWorkButStopNone() {
+        holding(Purpose.REQUEST, 10);
+        holding(Purpose.PEER, 30);
+        assertThat(grants(Purpose.PEER, 11 * MIB)).isFalse();
+        assertThat(grants(Purpose.REQUEST, MIB)).isFalse();
+
+        Account node = holding(Purpose.NODE, 48);
+        assertThat(grants(Purpose.NODE, 33 * MIB)).isFalse();
+        Account run = holding(Purpose.WORK, 40);
+        assertThat(grants(Purpose.WORK, MIB)).isFalse();
+
+        node.close();
+        assertThat(grants(Purpose.WORK, 22 * MIB)).isTrue();
+        assertThat(grants(Purpose.NODE, 48 * MIB)).isTrue();
+        run.close();
+    }
+
+    @Test
     void aRefusalNamesTheWholeNeedAndWhetherAWaitCanHelp() {
         holding(Purpose.WORK, 40);
         Account account = holding(Purpose.WORK, 20);
@@ -79,6 +97,7 @@ class AllocatorTest {
         holding(Purpose.NODE, 24);
         holding(Purpose.NODE, 24);
         holding(Purpose.DIRECT, 53);
+        holding(Purpose.PEER, 40);
 
         for (Purpose purpose : Purpose.values()) {
             assertThat(grants(purpose, MIB)).as("more for %s", purpose).isFalse();
