@@ -48,7 +48,11 @@ public final class RedisNode implements EncodedOperation.Decoder {
 
     @Override
     public EncodedOperation decode(byte[] bytes) {
-        ByteBuffer in = ByteBuffer.wrap(bytes);
+        return decode(ByteBuffer.wrap(bytes));
+    }
+
+    @Override
+    public EncodedOperation decode(ByteBuffer in) {
         try {
             byte tag = in.get();
             return switch (tag) {

@@ -1,6 +1,7 @@
 package dev.varve.commands.operations;
 
 import dev.varve.storage.format.ClusterLevel;
+import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.List;
 
@@ -25,6 +26,13 @@ public interface EncodedOperation extends Operation {
          * @throws IllegalArgumentException if they are no operation
          */
         EncodedOperation decode(byte[] bytes);
+
+        /** Like the other method, for a slice of a message. A decoder of large operations overrides it. */
+        default EncodedOperation decode(ByteBuffer slice) {
+            byte[] bytes = new byte[slice.remaining()];
+            slice.get(bytes);
+            return decode(bytes);
+        }
     }
 
     byte[] encode();

@@ -233,12 +233,16 @@ public final class Scripts implements EncodedOperation.Decoder {
 
     @Override
     public EncodedOperation decode(byte[] bytes) {
-        if (bytes.length == 0 || (bytes[0] != ScriptCall.TAG && bytes[0] != FunctionCall.TAG)) {
-            return node.decode(bytes);
+        return decode(ByteBuffer.wrap(bytes));
+    }
+
+    @Override
+    public EncodedOperation decode(ByteBuffer in) {
+        if (!in.hasRemaining() || (in.get(0) != ScriptCall.TAG && in.get(0) != FunctionCall.TAG)) {
+            return node.decode(in);
         }
         try {
-            ByteBuffer in = ByteBuffer.wrap(bytes, 1, bytes.length - 1);
-            return bytes[0] == ScriptCall.TAG ? ScriptCall.decode(in, this) : FunctionCall.decode(in, this);
+            return in.get() == ScriptCall.TAG ? ScriptCall.decode(in, this) : FunctionCall.decode(in, this);
         } catch (BufferUnderflowException | CommandException e) {
             throw new IllegalArgumentException("a forwarded script is malformed", e);
         }

@@ -192,6 +192,11 @@ public final class CommandRouter {
 
         /** Returns whether the command has advanced lately, so that its call must not time out. */
         boolean advances();
+
+        /** Returns whether no later command of its tenant is sent before its answer. */
+        default boolean travelsAlone() {
+            return false;
+        }
     }
 
     /**

@@ -122,7 +122,7 @@ public final class ForwardedCommands {
             if (known != null) {
                 advancing.remove(known, this);
             }
-            reply.answer(CommandCodec.encode(receivable(outcome), command));
+            reply.answer(CommandCodec.write(receivable(outcome), command));
         }
 
         /** A node that learns of results that it can never receive would reserve memory and try again for ever. */

@@ -2,6 +2,7 @@ package dev.varve.replication.group;
 
 import dev.varve.commands.Command;
 import dev.varve.commands.Outcome;
+import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.messages.ProgressCodec;
@@ -65,7 +66,7 @@ public abstract class Forwarding implements CommandRouter.Ways {
                     long limit =
                             refusal == null ? 2L * StoreOptions.VALUE_BYTES_BOUND + FORWARD_MARGIN_BYTES : bytesMax;
                     send(to, command, (int) Math.max(1, turn.deadline.leftMillis()), limit, arrival, turn::end);
-                    later(turn::sent, 0); // By then the event loop has taken the message off the heap.
+                    turn.sent(); // The transport has charged the message.
                     return;
                 } catch (RuntimeException | Error e) { // The router would keep the command's places for ever.
                     refusal = Tasks.reason(e);
@@ -84,11 +85,11 @@ public abstract class Forwarding implements CommandRouter.Ways {
     /** @param ended runs when the call has ended */
     private void send(
             String to, Command command, int timeoutMillis, long limit, CommandRouter.Arrival arrival, Runnable ended) {
-        byte[] body = CommandCodec.encode(new CommandCodec.Forwarded(timeoutMillis, command, floor()));
-        if (body.length > limit) { // Sending it again would not help.
+        BodyWriter body = CommandCodec.write(new CommandCodec.Forwarded(timeoutMillis, command, floor()));
+        if (body.sizeBytes() > limit) { // Sending it again would not help.
             throw new StoreException(
                     StoreException.Kind.TOO_LARGE,
-                    "the write has " + body.length + " bytes as a message to the leader, the limit is " + limit
+                    "the write has " + body.sizeBytes() + " bytes as a message to the leader, the limit is " + limit
                             + "; raise --max-batch-bytes, or upgrade all nodes");
         }
         transport.call(to, MessageIds.FORWARD, body, Math.max(timeoutMillis, FORWARD_MILLIS_MIN), new CallCallback() {
@@ -116,10 +117,14 @@ public abstract class Forwarding implements CommandRouter.Ways {
                 arrival.lost(unsent, why);
             }
 
-            // The command fails, since a later one of its connection may have passed it.
             @Override
             public void busy(String why) {
                 ended.run();
+                if (arrival.travelsAlone()) {
+                    arrival.lost(true, why);
+                    return;
+                }
+                // The command fails, since a later one of its connection may have passed it.
                 arrival.answered(new Outcome.Failed(new StoreException(
                         StoreException.Kind.OVERLOADED,
                         "the leader is overloaded (" + why + "); nothing was written. Try again later")));

@@ -1,7 +1,6 @@
 package dev.varve.replication.group;
 
 import dev.varve.commands.Outcome;
-import dev.varve.commands.WriteSequencer;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.MessageIds;
@@ -11,16 +10,18 @@ import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 
 /**
- * Lets the nodes take turns at forwarding large commands to one node. A leader holds each command several times, so
- * one from every node would fill its heap. A command waits on the node of its client, which has reserved memory for it.
+ * Lets the nodes take turns at forwarding large commands to one node. A leader holds each command until it is
+ * decided, so one from every node would fill its heap. A command waits on the node of its client, which has reserved memory for it.
  *
  * <p>With shards, a node leads some groups and follows others. So each large command first gets a turn of the whole
  * cluster, from the leader of the root. Thread-safe.
@@ -63,27 +64,33 @@ public final class ForwardingTurns {
 
     private static final int HEAP_DIVISOR = 16;
 
-    /** The message, the encoded operation in it, and its arguments. */
-    private static final int DECODING_COPIES = 3;
-
     private final Peers peers;
     private final ReadRounds.Delay delay;
     private final FairBudget ownTurns;
     private final FairBudget clusterTurns;
     private final long commandBytesMax;
     private final AtomicLong numbers;
-    private final Supplier<Memory> memory;
+    private final Memory memory;
     private final Map<String, Visit> visits = new ConcurrentHashMap<>();
 
-    /** See {@link WriteSequencer#reserveLarge}. */
+    /** The memory for the one copy of a command that is made when it is encoded, or decoded. */
     @FunctionalInterface
     public interface Memory {
+
+        /** Runs a task once the memory is held. The result frees the memory, or ends the wait. */
         Runnable reserve(long bytes, Runnable reserved);
+
+        static Memory of(Allocator allocator) {
+            return (bytes, reserved) -> {
+                Account account = allocator.open(Purpose.WORK);
+                account.await(Math.min(Allocator.sizeOf(bytes), allocator.clientBytes()), reserved);
+                return account::close;
+            };
+        }
     }
 
     /** @param firstNumber must differ between the starts of a node */
-    public ForwardingTurns(
-            Peers peers, ReadRounds.Delay delay, Supplier<Memory> memory, long heapBytes, long firstNumber) {
+    public ForwardingTurns(Peers peers, ReadRounds.Delay delay, Memory memory, long heapBytes, long firstNumber) {
         this.peers = peers;
         this.delay = delay;
         this.memory = memory;
@@ -130,10 +137,10 @@ public final class ForwardingTurns {
             waited.complete(Empty.EMPTY);
         }
 
-        /** Reserves this node's memory for the copies of a command. Returns whether it has got it in time. */
+        /** Reserves this node's memory for the copy of a command. Returns whether it has got it in time. */
         private boolean reserve(long bytes, long waitMillis, CompletableFuture<Empty> until) {
             CompletableFuture<Empty> reserved = new CompletableFuture<>();
-            Runnable release = memory.get().reserve(DECODING_COPIES * bytes, () -> reserved.complete(Empty.EMPTY));
+            Runnable release = memory.reserve(bytes, () -> reserved.complete(Empty.EMPTY));
             var _ = until.thenRun(() -> delay.run(release, 0));
             return deadline.atMost(waitMillis).await(reserved);
         }
@@ -190,7 +197,7 @@ public final class ForwardingTurns {
                     "the write has " + request.bytes + " bytes, but its leader takes at most " + commandBytesMax
                             + "; nothing was written. Start all nodes with the same --memory");
         }
-        Visit visit = new Visit(request, memory.get());
+        Visit visit = new Visit(request);
         visits.put(request.name, visit);
         visit.await();
         return visit.begun;
@@ -217,14 +224,12 @@ public final class ForwardingTurns {
     /** The turn of another node. It waits for earlier turns, and then for the large writes of this node. */
     private final class Visit {
         private final Request request;
-        private final Memory ofWrites;
         private final CompletableFuture<Empty> begun = new CompletableFuture<>();
         private final CompletableFuture<Empty> decoded = new CompletableFuture<>();
         private final CompletableFuture<Empty> ended = new CompletableFuture<>();
 
-        Visit(Request request, Memory ofWrites) {
+        Visit(Request request) {
             this.request = request;
-            this.ofWrites = ofWrites;
         }
 
         void await() {
@@ -240,7 +245,7 @@ public final class ForwardingTurns {
         }
 
         private void awaitMemory() {
-            var _ = decoded.thenRun(ofWrites.reserve(DECODING_COPIES * request.bytes, () -> delay.run(this::begin, 0)));
+            var _ = decoded.thenRun(memory.reserve(request.bytes, () -> delay.run(this::begin, 0)));
         }
 
         private void begin() {

@@ -138,7 +138,6 @@ public final class GroupRequests {
         this.timeRounds = new ReadRounds(time, readMillis, environment.ticker(), transport::schedule);
         sequencer.expiry().start();
         sequencer.sweeper().start();
-        replica.onLargeMessage(sequencer::countCopy);
         transport.handle(MessageIds.TIME, TimeRounds.CALL.handledBy(_ -> time.log()));
         int requestBytes = state.limits().writeBytesMax();
         this.forwarded = new ForwardedCommands(
@@ -374,11 +373,6 @@ public final class GroupRequests {
     /** See {@link WriteSequencer#raiseLevelBy}. */
     public void raiseLevelBy(WriteSequencer.Raising way) {
         sequencer.raiseLevelBy(way);
-    }
-
-    /** See {@link WriteSequencer#reserveLarge}. */
-    public Runnable reserveLarge(long bytes, Runnable reserved) {
-        return sequencer.reserveLarge(bytes, reserved);
     }
 
     /** See {@link WriteSequencer#allowValuesBy}. */

@@ -7,10 +7,10 @@ import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.WrongShard;
 import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.memory.Allocator;
 import java.util.EnumSet;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -92,8 +92,13 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
         if (needsTurn()) { // No later command of its tenant may pass while it waits.
             return CommandRouter.FORWARDED_MAX;
         }
-        long heapBytes = HeapBudget.arrayBytes(sizeBytes);
+        long heapBytes = Allocator.sizeOf(sizeBytes);
         return Math.clamp(Math.ceilDiv(heapBytes, router.placeBytes), 1, CommandRouter.FORWARDED_MAX);
+    }
+
+    @Override
+    public boolean travelsAlone() {
+        return places() == CommandRouter.FORWARDED_MAX;
     }
 
     /** See {@link ForwardingTurns}. */

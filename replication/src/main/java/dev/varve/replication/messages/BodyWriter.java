@@ -4,20 +4,30 @@ import dev.varve.storage.KeyRange;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Encodes the body of a message between nodes, little-endian. Not thread-safe. */
+/**
+ * Encodes the body of a message between nodes, little-endian. A large body consists of pieces, and its large fields are
+ * not copied. So these must not change while the body is in use. Not thread-safe.
+ */
 public final class BodyWriter {
 
-    private static final int GROWTH_BYTES_MAX = 1 << 20;
+    private static final int PIECE_BYTES = 128 << 10;
+
+    /** The pieces before {@link #out}; null while there are none. */
+    private @Nullable List<ByteBuffer> earlier;
+
+    private int earlierBytes;
 
     private ByteBuffer out;
 
     public BodyWriter(int expectedBytes) {
-        out = ByteBuffer.allocate(expectedBytes).order(ByteOrder.LITTLE_ENDIAN);
+        out = ByteBuffer.allocate(Math.min(expectedBytes, PIECE_BYTES)).order(ByteOrder.LITTLE_ENDIAN);
     }
 
     public BodyWriter u8(int value) {
@@ -59,7 +69,12 @@ public final class BodyWriter {
 
     public BodyWriter longBytes(byte[] bytes) {
         i32(bytes.length);
-        room(bytes.length).put(bytes);
+        if (bytes.length < PIECE_BYTES / 2) {
+            room(bytes.length).put(bytes);
+        } else {
+            endPiece();
+            add(ByteBuffer.wrap(bytes));
+        }
         return this;
     }
 
@@ -92,16 +107,52 @@ public final class BodyWriter {
         return optionalBytes(range.start()).optionalBytes(range.end());
     }
 
+    /** Returns the size of the body so far. */
+    public int sizeBytes() {
+        return Math.addExact(earlierBytes, out.position());
+    }
+
+    /** Returns the body without a copy. The caller must not use this writer afterwards. */
+    public List<ByteBuffer> pieces() {
+        endPiece();
+        return Objects.requireNonNull(earlier);
+    }
+
     /** Returns the body. The caller owns the array and must not use this writer afterwards. */
     public byte[] bytes() {
-        return out.hasRemaining() ? Arrays.copyOf(out.array(), out.position()) : out.array();
+        if (earlier == null) {
+            return out.hasRemaining() ? Arrays.copyOf(out.array(), out.position()) : out.array();
+        }
+        ByteBuffer all = ByteBuffer.allocate(sizeBytes());
+        pieces().forEach(piece -> all.put(piece.duplicate()));
+        return all.array();
     }
 
     private ByteBuffer room(int more) {
-        if (out.remaining() < more) {
-            int capacity = Math.addExact(out.position(), more) + Math.min(out.capacity(), GROWTH_BYTES_MAX);
+        if (out.remaining() >= more) {
+            return out;
+        } else if (earlier == null && out.position() + more <= PIECE_BYTES) {
+            int capacity = Math.min(out.position() + more + out.capacity(), PIECE_BYTES);
             out = ByteBuffer.allocate(capacity).order(ByteOrder.LITTLE_ENDIAN).put(out.flip());
+        } else {
+            endPiece();
+            out = ByteBuffer.allocate(PIECE_BYTES).order(ByteOrder.LITTLE_ENDIAN);
         }
         return out;
+    }
+
+    /** The rest of the array takes the next fields. */
+    private void endPiece() {
+        ByteBuffer written = out.slice(0, out.position());
+        out = out.slice().order(ByteOrder.LITTLE_ENDIAN);
+        add(written);
+    }
+
+    private void add(ByteBuffer piece) {
+        if (earlier == null) {
+            earlier = new ArrayList<>();
+        }
+        earlier.add(piece);
+        earlierBytes = Math.addExact(earlierBytes, piece.remaining());
     }
 }

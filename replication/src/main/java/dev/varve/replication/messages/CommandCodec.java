@@ -61,6 +61,11 @@ public final class CommandCodec {
 
     /** Encodes a command for the leader. */
     public static byte[] encode(Forwarded forwarded) {
+        return write(forwarded).bytes();
+    }
+
+    /** Like {@link #encode(Forwarded)}, without a copy of large values. */
+    public static BodyWriter write(Forwarded forwarded) {
         Command command = forwarded.command();
         List<Condition> conditions = command.conditions();
         List<Mutation> mutations = command.deletesAll()
@@ -111,7 +116,7 @@ public final class CommandCodec {
         if (forwarded.floor() != 0) {
             out.i64(forwarded.floor());
         }
-        return out.bytes();
+        return out;
     }
 
     private static void change(BodyWriter out, Operation operation) {
@@ -158,7 +163,7 @@ public final class CommandCodec {
                 case INCREMENT -> write.increment(in.shortBytes(), in.i64());
                 case EXPIRING_PUT -> write.add(new Operation.Set(in.shortBytes(), in.longBytes(), Expiry.in(in.i64())));
                 case TRANSACTION -> transaction = OperationCodec.readOperations(in, decoder);
-                case ENCODED -> write.add(decoder.decode(in.longBytes()));
+                case ENCODED -> write.add(decoder.decode(in.longSlice()));
                 default -> throw new IllegalArgumentException("unknown kind of change: " + kind);
             }
         }
@@ -241,6 +246,11 @@ public final class CommandCodec {
 
     /** Encodes the outcome of a command. Counters stand for the results, unless it is a transaction. */
     public static byte[] encode(Outcome outcome, Command command) {
+        return write(outcome, command).bytes();
+    }
+
+    /** Like {@link #encode(Outcome, Command)}, without a copy of large results. */
+    public static BodyWriter write(Outcome outcome, Command command) {
         BodyWriter out = new BodyWriter(expectedBytes(outcome, command));
         switch (outcome) {
             case Outcome.Committed committed -> {
@@ -260,10 +270,10 @@ public final class CommandCodec {
                 out.u8(CONDITION_FAILED).u16(failed.condition()).i64(failed.keyRevision());
             case Outcome.Failed failed -> failure(out.u8(FAILED), failed.failure());
         }
-        return out.bytes();
+        return out;
     }
 
-    /** The size is exact for results, so that large ones are copied only once. */
+    /** The size is exact for results, so that the body need not grow. */
     private static int expectedBytes(Outcome outcome, Command command) {
         return outcome instanceof Outcome.Committed committed && command.onFailure() == Command.OnFailure.CONTINUE
                 ? 1 + Long.BYTES + Integer.BYTES + OperationCodec.sizeBytes(committed.results())

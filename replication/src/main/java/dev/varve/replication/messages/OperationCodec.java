@@ -107,7 +107,7 @@ final class OperationCodec {
                                     WireNames.DEADLINES.constant(in.text()),
                                     in.optionalBytes());
                         case COPY -> new Operation.Copy(in.shortBytes(), in.shortBytes(), in.u8() != 0, in.u8() != 0);
-                        case ENCODED -> decoder.decode(in.longBytes());
+                        case ENCODED -> decoder.decode(in.longSlice());
                         default -> throw new IllegalArgumentException("unknown kind of operation: " + kind);
                     });
         }

@@ -235,7 +235,8 @@ public final class ClusterNode implements ServedStore {
                         defaults.maxConnections(),
                         defaults.connectMillis(),
                         options.electionMillis()),
-                environment.ticker());
+                environment.ticker(),
+                environment.allocator());
         addresses.keepFresh(coldReads, transport::schedule);
         CursorQuestions questions =
                 new CursorQuestions(host.peers(), () -> peers().configuration(), () -> peers().statuses());

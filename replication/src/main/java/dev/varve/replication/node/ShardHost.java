@@ -125,7 +125,7 @@ public final class ShardHost {
         this.turns = new ForwardingTurns(
                 peers,
                 timers::schedule,
-                () -> startedRoot().requests()::reserveLarge,
+                ForwardingTurns.Memory.of(node.environment().allocator()),
                 node.environment().heapBytes(),
                 node.environment().wallMicros());
         serve(ForwardingTurns.CALL, turns::asked);

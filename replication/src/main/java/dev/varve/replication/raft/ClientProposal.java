@@ -12,6 +12,7 @@ final class ClientProposal implements ReplicaStateMachine.Proposal {
     private final Supplier<@Nullable String> leader;
     private volatile long applied;
     private volatile Runnable whenApplied = () -> {};
+    private volatile Runnable whenFailed = () -> {};
 
     /** @param leader returns the leading node, for the exception of a refused proposal */
     ClientProposal(ReplicaNode.EntryCallback callback, Supplier<@Nullable String> leader) {
@@ -22,6 +23,11 @@ final class ClientProposal implements ReplicaStateMachine.Proposal {
     /** Lets a task run once the entry is applied. Called before it is proposed. */
     void whenApplied(Runnable task) {
         whenApplied = task;
+    }
+
+    /** Lets a task run if JRaft reports a failure. Called before the entry is proposed. */
+    void whenFailed(Runnable task) {
+        whenFailed = task;
     }
 
     @Override
@@ -35,6 +41,7 @@ final class ClientProposal implements ReplicaStateMachine.Proposal {
             whenApplied.run();
             callback.applied(applied);
         } else {
+            whenFailed.run();
             refuse(outcome(status), String.valueOf(status.getErrorMsg()));
         }
     }

@@ -1,7 +1,6 @@
 package dev.varve.replication.raft;
 
 import java.util.List;
-import java.util.LongSummaryStatistics;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -43,14 +42,6 @@ public final class EntryMemory {
             all += part.unappliedBytes.getAsLong();
         }
         return all;
-    }
-
-    /** Like {@link #unappliedBytes}, without the replica that holds most. */
-    long otherUnappliedBytes() {
-        LongSummaryStatistics held = parts.stream()
-                .mapToLong(part -> part.unappliedBytes.getAsLong())
-                .summaryStatistics();
-        return held.getSum() - Math.max(0, held.getMax());
     }
 
     /** The part of one replica. */

@@ -1,188 +1,191 @@
 package dev.varve.replication.raft;
 
-import com.alipay.sofa.jraft.entity.LogEntry;
-import com.alipay.sofa.jraft.storage.LogManager;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import java.lang.reflect.InvocationHandler;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Proxy;
+import dev.varve.replication.transport.EntryLender;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
+import java.nio.ByteBuffer;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.LongSupplier;
-import java.util.function.Supplier;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Limits the large entries that all leaders of a node send at once. JRaft copies an entry for each follower, and keeps
- * at least two messages in flight to each. With large values that would overflow the heap.
+ * Holds the data of a replica's large entries, outside JRaft. JRaft would copy an entry for each follower and from each
+ * message, and would keep it until it is committed. So it gets a {@link StandIn} instead. The log, the followers and
+ * the state machine all use the one array that is kept here, and that array is charged to the {@link Allocator}.
  *
- * <p>So JRaft's replicators get a view of the log that withholds such an entry for a while. They take that for the end
- * of the log, and ask again. Heartbeats go on meanwhile. Thread-safe.
+ * <p>Data must stay only until the entry is durable, since the log has it afterwards. It is then dropped when the entry
+ * is applied, or within a second. So no memory waits for a commit, which may need further entries.
+ *
+ * <p>Thread-safe. No method blocks.
  */
-final class LargeEntries {
+final class LargeEntries implements EntryLender {
 
-    /** The pause before a replicator asks again. */
-    static final long RETRY_MILLIS = 10;
+    /** A larger entry gets a stand-in. The entries that gather small writes stay below that. */
+    static final int BYTES_MIN = 1 << 20;
 
-    /** Only messages above this part of the heap are counted. */
-    static final int HEAP_DIVISOR = 32;
+    /** Data that the log has is kept for at most this many {@linkplain #look looks}. */
+    private static final int LOOKS = 2;
 
-    /** The heap is sized for many entries of a default batch. */
-    static final int ORDINARY_BYTES_MAX = 9 << 20;
-
-    /** An entry that was handed out is expected as a message for this long. JRaft may drop it instead. */
-    private static final long COPY_NANOS = TimeUnit.SECONDS.toNanos(1);
-
-    private final long largeBytes;
-    private final long bytesMax;
-    private final LongSupplier otherBytes;
-    private final LongSupplier nanos;
-
-    /** Held while an entry is read from the disk, since only that tells its size. Fair, since reads come in series. */
-    private final ReentrantLock reading = new ReentrantLock(true);
-
-    private volatile boolean isReceiving;
+    private final Allocator allocator;
 
     @GuardedBy("this")
-    private long sentBytes;
+    private final Map<Long, Hold> holds = new HashMap<>();
 
     @GuardedBy("this")
-    private final Map<Object, Long> sentBy = new HashMap<>();
+    private long lastTicket;
+
+    /** The size of the entries that are not durable yet. */
+    @GuardedBy("this")
+    private long unwrittenBytes;
 
     @GuardedBy("this")
-    private long copyingUntilNanos;
+    private boolean closed;
 
-    /** @param otherBytes see {@link EntryMemory#otherUnappliedBytes}. It must not block */
-    LargeEntries(long heapBytes, LongSupplier otherBytes, LongSupplier nanos) {
-        this.otherBytes = otherBytes;
-        this.largeBytes = Math.max(ORDINARY_BYTES_MAX, heapBytes / HEAP_DIVISOR);
-        this.bytesMax = heapBytes / 6; // Above one value of the default limit, so that two followers get it at once.
-        this.nanos = nanos;
-        this.copyingUntilNanos = nanos.getAsLong();
-    }
+    /** The data of an entry. Each user closes it once, and the last one frees its memory. */
+    static final class Data implements Loan {
+        private final ByteBuffer bytes;
+        private final Account memory;
+        private final AtomicInteger users = new AtomicInteger(1);
 
-    /** Adds a replica. */
-    synchronized void join(Object replica) {
-        sentBy.put(replica, 0L);
-    }
-
-    /** Forgets the messages of a replica, since a closed transport may not report their end. */
-    synchronized void leave(Object replica) {
-        sentBytes -= Objects.requireNonNullElse(sentBy.remove(replica), 0L);
-    }
-
-    /** Counts a message that a replica sends. The size is negative when its call has ended. */
-    synchronized void count(Object replica, long bytes) {
-        if (Math.abs(bytes) > largeBytes && sentBy.containsKey(replica)) {
-            sentBy.merge(replica, bytes, Long::sum);
-            sentBytes += bytes;
-            copyingUntilNanos = bytes > 0 ? nanos.getAsLong() : copyingUntilNanos;
+        Data(ByteBuffer bytes, Account memory) {
+            this.bytes = bytes;
+            this.memory = memory;
         }
-    }
 
-    /** Returns an entry if it may be sent now. */
-    @Nullable
-    LogEntry admit(@Nullable LogEntry entry) {
-        if (entry instanceof LazyEntry) {
-            reading.lock();
-            try {
-                return (isIdle() && passes(entry)) ? entry : null;
-            } finally {
-                reading.unlock();
+        @Override
+        public ByteBuffer data() {
+            return bytes.slice();
+        }
+
+        @Override
+        public void close() {
+            if (users.decrementAndGet() == 0) {
+                memory.close();
             }
         }
-        return (entry != null && passes(entry)) ? entry : null;
     }
 
-    private boolean passes(LogEntry entry) {
-        return entry.getData() == null || entry.getData().remaining() <= largeBytes || tryCopy(false);
-    }
+    /** One use of data, under a ticket. */
+    private static final class Hold {
+        private final Data data;
 
-    /** Waits for a short read, but not for a long one: the caller may hold locks of JRaft. */
-    private boolean tryCopy(boolean receives) {
-        try {
-            if (!reading.tryLock(RETRY_MILLIS, TimeUnit.MILLISECONDS)) {
-                return false;
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            return false;
-        }
-        try {
-            return tryReserve(receives);
-        } finally {
-            reading.unlock();
+        /** False while the data is the only copy on this node. */
+        private boolean expires;
+
+        private int looks;
+
+        Hold(Data data, boolean expires) {
+            this.data = data;
+            this.expires = expires;
         }
     }
 
-    private synchronized boolean tryReserve(boolean receives) {
-        if (!hasRoom()) {
-            return false;
-        } else if (receives) {
-            isReceiving = true;
-        } else {
-            copyingUntilNanos = nanos.getAsLong() + COPY_NANOS;
-        }
-        return true;
+    LargeEntries(Allocator allocator) {
+        this.allocator = allocator;
+    }
+
+    /** Opens an account for data that is read from the log. */
+    Account open() {
+        return allocator.open(Purpose.NODE);
     }
 
     /**
-     * Lets a follower copy the entries of a message, unless the node is sending or copying others.
-     *
-     * @return the result of one of the two tasks
+     * Takes over the data of a new entry. Its write or its message has paid for the memory so far. The caller must
+     * call {@link #ended} later.
      */
-    <T extends @Nullable Object> T receive(int bytes, Supplier<T> copy, Supplier<T> refusal) {
-        if (bytes <= largeBytes) {
-            return copy.get();
-        } else if (!tryCopy(true)) {
-            return refusal.get();
+    synchronized StandIn add(ByteBuffer bytes) {
+        Account memory = open();
+        memory.adopt(Allocator.sizeOf(bytes.remaining()));
+        unwrittenBytes += bytes.remaining();
+        return new StandIn(hold(new Data(bytes.slice(), memory), false), bytes.remaining());
+    }
+
+    /** Keeps data until the transport {@linkplain #take takes} it. Returns the number of the loan. */
+    synchronized long lend(Data data) {
+        return hold(data, true);
+    }
+
+    @GuardedBy("this")
+    private long hold(Data data, boolean expires) {
+        holds.put(++lastTicket, new Hold(data, expires));
+        if (closed) {
+            drop(lastTicket);
         }
-        try {
-            return copy.get();
-        } finally {
-            isReceiving = false;
+        return lastTicket;
+    }
+
+    @Override
+    public synchronized @Nullable Loan take(long number) {
+        Hold hold = holds.remove(number);
+        return hold == null ? null : hold.data;
+    }
+
+    /** Returns the data of an entry, which the caller must close; null if only the log has it. */
+    synchronized @Nullable Data find(StandIn entry) {
+        Hold hold = holds.get(entry.ticket());
+        if (hold == null) {
+            return null;
+        }
+        hold.data.users.incrementAndGet();
+        return hold.data;
+    }
+
+    /** Notes that the log has an entry. */
+    synchronized void written(StandIn entry) {
+        Hold hold = holds.get(entry.ticket());
+        if (hold != null && !hold.expires) {
+            hold.expires = true;
+            unwrittenBytes -= entry.sizeBytes();
         }
     }
 
-    /** A read from the disk makes two more copies, so it waits for all large messages. */
-    private synchronized boolean isIdle() {
-        return sentBytes == 0 && hasRoom();
+    /** Returns whether an entry has neither reached the log nor {@link #ended}. */
+    synchronized boolean isUnwritten(StandIn entry) {
+        Hold hold = holds.get(entry.ticket());
+        return hold != null && !hold.expires;
     }
 
-    /** One message may always travel, since the entries in memory may wait for it. */
-    private synchronized boolean hasRoom() {
-        boolean fits = sentBytes == 0 || (sentBytes <= bytesMax && otherBytes.getAsLong() <= largeBytes);
-        return fits && !isReceiving && nanos.getAsLong() - copyingUntilNanos >= 0;
+    /** Notes that JRaft has written a new entry, or never will. */
+    synchronized void ended(StandIn entry) {
+        if (isUnwritten(entry)) {
+            drop(entry.ticket());
+        }
     }
 
-    /**
-     * Returns the view of a log for its replicators.
-     *
-     * @param later runs a task after {@link #RETRY_MILLIS}, on a thread that may block
-     */
-    LogManager viewOf(LogManager log, Executor later) {
-        InvocationHandler view = (_, method, arguments) -> {
-            if (method.getName().equals("getEntry")) {
-                return admit(log.getEntry((long) arguments[0]));
-            } else if (method.getName().equals("wait") && !isIdle() && (long) arguments[0] < log.getLastLogIndex()) {
-                // The log has further entries, so it would call back at once, again and again.
-                LogManager.NewLogCallback callback = (LogManager.NewLogCallback) arguments[1];
-                arguments[1] = (LogManager.NewLogCallback) (argument, error) -> {
-                    later.execute(() -> callback.onNewLog(argument, error));
-                    return true;
-                };
+    /** Drops the data of an entry that is applied. A follower that still lacks it gets it from the log. */
+    synchronized void applied(StandIn entry) {
+        drop(entry.ticket());
+    }
+
+    /** Returns the size of the entries that wait for this node's disk. */
+    synchronized long unwrittenBytes() {
+        return unwrittenBytes;
+    }
+
+    /** Must be called twice a second. Drops old data that the log has, and the loans of messages that were not sent. */
+    synchronized void look() {
+        for (Map.Entry<Long, Hold> each : List.copyOf(holds.entrySet())) {
+            if (each.getValue().expires && ++each.getValue().looks >= LOOKS) {
+                drop(each.getKey());
             }
-            try {
-                return method.invoke(log, arguments);
-            } catch (InvocationTargetException e) {
-                throw e.getTargetException();
-            }
-        };
-        return (LogManager)
-                Proxy.newProxyInstance(LogManager.class.getClassLoader(), new Class<?>[] {LogManager.class}, view);
+        }
+    }
+
+    /** Drops all data. JRaft must have stopped. */
+    synchronized void close() {
+        closed = true;
+        List.copyOf(holds.keySet()).forEach(this::drop);
+    }
+
+    private synchronized void drop(long ticket) {
+        Hold hold = holds.remove(ticket);
+        if (hold != null) {
+            unwrittenBytes -= hold.expires ? 0 : hold.data.bytes.remaining();
+            hold.data.close();
+        }
     }
 }

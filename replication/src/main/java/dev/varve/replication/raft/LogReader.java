@@ -5,6 +5,7 @@ import dev.varve.storage.format.Checksum;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RecordHeader;
+import dev.varve.storage.format.RecordType;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogEntry;
 import dev.varve.storage.log.LogPosition;
@@ -20,6 +21,8 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  */
 final class LogReader {
+
+    private static final int WINDOW_BYTES = 256 << 10;
 
     /** The window of a scanner grows with its largest entry. A larger one is not kept. */
     private static final int KEPT_BYTES_MAX = 512 << 10;
@@ -37,21 +40,26 @@ final class LogReader {
         this.log = log;
     }
 
-    /** Returns the entry with this index, or null if the log does not have it. */
-    synchronized @Nullable LogEntry entry(long index) throws IOException {
+    /**
+     * Returns the entry with this index, or null if the log does not have it. A large entry is not read. It has a
+     * {@link StandIn}.
+     */
+    synchronized com.alipay.sofa.jraft.entity.@Nullable LogEntry entry(long index) throws IOException {
         if (index < log.firstIndex() || index > log.lastIndex()) {
             return null;
         }
         long position = log.position(index);
         Segment segment = log.segments().get(LogPosition.segmentNumber(position));
         LogScanner at = scanner;
-        if (at == null
-                || segmentNumber != segment.number()
-                || at.offset() != LogPosition.offset(position)
-                || !at.next()) {
-            at = new LogScanner(segment, LogPosition.offset(position));
-            scanner = null;
-            if (!at.next()) {
+        scanner = null;
+        boolean continues =
+                at != null && segmentNumber == segment.number() && at.offset() == LogPosition.offset(position);
+        if (at == null || !continues || isLarge(at.peek()) || !at.next()) {
+            at = new LogScanner(segment, LogPosition.offset(position), WINDOW_BYTES);
+            RecordHeader next = at.peek();
+            if (next != null && isLarge(next) && next.index() == index) {
+                return RaftEntries.standIn(next);
+            } else if (!at.next()) {
                 throw new CorruptionException(
                         segment.name().toString(),
                         LogPosition.offset(position),
@@ -67,13 +75,19 @@ final class LogReader {
         boolean kept = salted.limit() <= KEPT_BYTES_MAX;
         scanner = kept ? at : null;
         segmentNumber = segment.number();
-        return new LogEntry(
+        return RaftEntries.toRaft(new LogEntry(
                 header.type(),
                 index,
                 header.term(),
                 header.timeMicros(),
                 header.firstRevision(),
-                plain(salted, kept, segment.id(), LogPosition.offset(position) + RecordHeader.BYTES));
+                plain(salted, kept, segment.id(), LogPosition.offset(position) + RecordHeader.BYTES)));
+    }
+
+    private static boolean isLarge(@Nullable RecordHeader header) {
+        return header != null
+                && header.type() == RecordType.WRITES
+                && RaftEntries.dataBytes(header) > LargeEntries.BYTES_MIN;
     }
 
     /**

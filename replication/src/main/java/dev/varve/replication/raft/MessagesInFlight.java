@@ -1,7 +1,7 @@
 package dev.varve.replication.raft;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.sharing.HeapBudget;
+import dev.varve.storage.memory.Allocator;
 import java.util.function.IntConsumer;
 
 /**
@@ -41,7 +41,7 @@ final class MessagesInFlight {
     /** Takes note of an entry that is about to be sent. */
     synchronized void saw(int entryBytes) {
         int senders = memory.saw(entryBytes);
-        long bySize = bytesMax / senders / Math.max(1, HeapBudget.arrayBytes(entryBytes)) - 1;
+        long bySize = bytesMax / senders / Math.max(1, Allocator.sizeOf(entryBytes)) - 1;
         int fitting = Math.clamp(bySize, 1, Math.max(1, most / senders)); // JRaft cannot work with 0.
         if (fitting > present && ++calm < CALM_ENTRIES) {
             return;

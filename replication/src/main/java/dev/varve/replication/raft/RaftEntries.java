@@ -4,10 +4,12 @@ import com.alipay.sofa.jraft.entity.EnumOutter.EntryType;
 import com.alipay.sofa.jraft.entity.LogId;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.RaftConfiguration;
+import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.RecordType;
 import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.UnsupportedVersionException;
 import dev.varve.storage.log.LogEntry;
+import dev.varve.storage.memory.Allocator;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.List;
@@ -52,6 +54,33 @@ public final class RaftEntries {
         return data.put(more.duplicate().position(0)).flip();
     }
 
+    /**
+     * Like {@link #data}, but takes over the array of a lone large write if that has room. The frames are then moved
+     * within it, so the caller must have no other use for any part of the array.
+     */
+    static ByteBuffer takeOver(
+            long timeMicros, @Nullable RevisionFrame stamp, List<ByteBuffer> writes, ByteBuffer more) {
+        if (writes.size() != 1
+                || writes.getFirst().limit() < Allocator.LARGE_BYTES
+                || !writes.getFirst().hasArray()) {
+            return data(timeMicros, stamp, writes, more);
+        }
+        ByteBuffer frames = writes.getFirst();
+        ByteBuffer head = data(timeMicros, stamp, List.of(), NOTHING);
+        int end = head.limit() + frames.limit();
+        if (end + more.limit() > frames.array().length) {
+            return data(timeMicros, stamp, writes, more);
+        }
+        System.arraycopy(frames.array(), frames.arrayOffset(), frames.array(), head.limit(), frames.limit());
+        ByteBuffer data = ByteBuffer.wrap(frames.array()).order(ByteOrder.LITTLE_ENDIAN);
+        return data.put(head).position(end).put(more.duplicate().position(0)).flip();
+    }
+
+    /** Returns the data of a JRaft entry for client writes that were read from the log. See {@link #takeOver}. */
+    static ByteBuffer takeOver(LogEntry read) {
+        return takeOver(read.timeMicros(), null, List.of(read.payload()), NOTHING);
+    }
+
     /** Returns the data of an entry with these client writes alone. */
     public static ByteBuffer data(long timeMicros, List<ByteBuffer> writes) {
         return data(timeMicros, writes, NOTHING);
@@ -89,6 +118,19 @@ public final class RaftEntries {
                         Configurations.of(entry).toFrame().payload());
             case ENTRY_TYPE_UNKNOWN -> throw new IllegalArgumentException("entry " + index + " has an unknown type");
         };
+    }
+
+    /** Returns the size of the data of a JRaft entry for a record of client writes. */
+    static int dataBytes(RecordHeader record) {
+        return TIME_BYTES + record.length() - RecordHeader.BYTES;
+    }
+
+    /** Returns a JRaft entry with a {@link StandIn} for a record of client writes. */
+    static com.alipay.sofa.jraft.entity.LogEntry standIn(RecordHeader record) {
+        var raft = new com.alipay.sofa.jraft.entity.LogEntry(EntryType.ENTRY_TYPE_DATA);
+        raft.setId(new LogId(record.index(), record.term()));
+        raft.setData(new StandIn(0, dataBytes(record)).encode());
+        return raft;
     }
 
     /** Converts our entry to a JRaft entry. */

@@ -15,6 +15,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexRequest;
 import com.alipay.sofa.jraft.rpc.RpcRequests.ReadIndexResponse;
 import com.alipay.sofa.jraft.rpc.RpcResponseClosure;
+import com.alipay.sofa.jraft.storage.LogManager;
 import com.alipay.sofa.jraft.util.RpcFactoryHelper;
 import com.google.protobuf.Message;
 import dev.varve.storage.io.Ticker;
@@ -26,6 +27,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,8 +36,19 @@ import org.jspecify.annotations.Nullable;
  */
 final class RaftNode extends VotingNode {
 
+    /** A follower takes no further entries while those in JRaft's memory exceed this part of the heap. */
+    private static final int UNAPPLIED_DIVISOR = 16;
+
+    /** The same for its large entries that wait for the disk. It is above one value, so that two can overlap. */
+    private static final int UNWRITTEN_DIVISOR = 6;
+
+    /** While JRaft's memory is full, any larger entry gets a stand-in. */
+    private static final int SMALL_BYTES_MAX = 256;
+
     private final EntryMemory.Part memory;
     private final LargeEntries largeEntries;
+    private final UnaryOperator<LogManager> replicatedLog;
+    private final long heapBytes;
     private final ReadLease lease;
 
     /** An older leader would answer a follower's request for a lease by JRaft's own lease, which is too long. */
@@ -52,6 +65,8 @@ final class RaftNode extends VotingNode {
             Ticker ticker,
             EntryMemory.Part memory,
             LargeEntries largeEntries,
+            UnaryOperator<LogManager> replicatedLog,
+            long heapBytes,
             ReadLease lease,
             BooleanSupplier leadersKnowLeases,
             ObjLongConsumer<String> onLeader,
@@ -60,6 +75,8 @@ final class RaftNode extends VotingNode {
         super(group, self, log, vote, ticker, haste, usual);
         this.memory = memory;
         this.largeEntries = largeEntries;
+        this.replicatedLog = replicatedLog;
+        this.heapBytes = heapBytes;
         this.lease = lease;
         this.leadersKnowLeases = leadersKnowLeases;
         this.onLeader = onLeader;
@@ -218,11 +235,30 @@ final class RaftNode extends VotingNode {
     public @Nullable Message handleAppendEntriesRequest(AppendEntriesRequest request, RpcRequestClosure done) {
         heardLeader(request.getTerm());
         onLeader.accept(request.getServerId(), request.getTerm());
-        if (request.getEntriesCount() > 0 && lacksMemoryFor(request) && drains()) {
+        boolean isFull = request.getEntriesCount() > 0 && isFull();
+        if (isFull && drains()) {
             return busy();
         }
-        return largeEntries.<@Nullable Message>receive(
-                request.getData().size(), () -> append(request, done), RaftNode::busy);
+        IncomingEntries.check(request);
+        int keptBytesMax = isFull ? SMALL_BYTES_MAX : LargeEntries.BYTES_MIN;
+        if (request.getData().size() <= keptBytesMax) {
+            return append(request, done);
+        } else if (largeEntries.unwrittenBytes() > heapBytes / UNWRITTEN_DIVISOR) {
+            return busy();
+        }
+        IncomingEntries entries = new IncomingEntries(request, keptBytesMax, largeEntries, done);
+        Message answer = append(entries.request(), entries);
+        if (answer != null) {
+            entries.end();
+        }
+        return answer;
+    }
+
+    /** Gives the replicators their view of the log. The only voter starts them within {@link #init}. */
+    @Override
+    boolean voteForItself(BooleanSupplier save) {
+        internals.setReplicatedLog(replicatedLog.apply(internals.log()));
+        return super.voteForItself(save);
     }
 
     private @Nullable Message append(AppendEntriesRequest request, RpcRequestClosure done) {
@@ -239,13 +275,10 @@ final class RaftNode extends VotingNode {
                         "the node's memory for entries is full");
     }
 
-    /** A large entry is held twice, and comes again after each lost connection. So these get a third of the limit. */
-    private boolean lacksMemoryFor(AppendEntriesRequest request) {
-        long bytesMax = getRaftOptions().getMaxLogsInMemoryBytes();
-        int bytes = request.getData().size();
-        return memory.exceeds(bytesMax)
-                || (bytes > LargeEntries.ORDINARY_BYTES_MAX
-                        && unappliedBytes() > Math.max(LargeEntries.ORDINARY_BYTES_MAX, bytesMax / 3 - bytes));
+    /** JRaft's own limit is higher, since it also refuses the entries that a commit needs. */
+    private boolean isFull() {
+        long bytesMax = Math.min(getRaftOptions().getMaxLogsInMemoryBytes(), heapBytes / UNAPPLIED_DIVISOR);
+        return unappliedBytes() > bytesMax || memory.exceeds(bytesMax);
     }
 
     /**

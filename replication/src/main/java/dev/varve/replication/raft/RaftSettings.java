@@ -19,7 +19,7 @@ final class RaftSettings {
      * A message of this size takes no further entry. So messages of small entries stay just below 512 KiB. From that
      * size on, G1 with its smallest regions gives an object regions of its own.
      */
-    private static final int MAX_BODY_BYTES = 480 << 10;
+    static final int MAX_BODY_BYTES = 480 << 10;
 
     /**
      * A new member gets a vote once it lacks at most this many entries. With JRaft's default of 1,000, a member could

@@ -2,7 +2,7 @@ package dev.varve.replication.raft;
 
 import com.alipay.sofa.jraft.entity.LogEntry;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.varve.commands.sharing.HeapBudget;
+import dev.varve.storage.memory.Allocator;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.function.LongSupplier;
@@ -45,9 +45,7 @@ final class RecentEntries {
     }
 
     private static long dataBytes(LogEntry entry) {
-        return entry.getData() == null
-                ? 0
-                : HeapBudget.arrayBytes(entry.getData().remaining());
+        return entry.getData() == null ? 0 : Allocator.sizeOf(entry.getData().remaining());
     }
 
     /** @param capacityBytes returns the size of the cache, which may change; 0 disables it */

@@ -19,7 +19,6 @@ import com.alipay.sofa.jraft.rpc.impl.core.RequestVoteRequestProcessor;
 import com.alipay.sofa.jraft.rpc.impl.core.TimeoutNowRequestProcessor;
 import com.alipay.sofa.jraft.util.ThreadPoolsFactory;
 import com.google.protobuf.Message;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.replication.transport.Shortcut;
 import dev.varve.storage.Store;
@@ -48,8 +47,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
-import java.util.function.LongConsumer;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -219,19 +216,14 @@ public final class ReplicaNode implements AutoCloseable {
         this.members = new LogMembers(listener::members);
         long retentionBytes = retentionBytes(); // It may fail, so it comes before the replica takes its parts.
         this.self = RaftSettings.peer(store.nodeId());
-        EntryMemory entries = state.resources().shared(EntryMemory.class, EntryMemory::new);
-        this.memory = entries.join();
-        this.largeEntries = state.resources()
-                .shared(
-                        LargeEntries.class,
-                        () -> new LargeEntries(
-                                environment.heapBytes(), entries::otherUnappliedBytes, environment.ticker()::nanos));
-        LongSupplier messages = transport.largeCallBytes();
-        HeapBudget.of(store).count(entries, () -> entries.unappliedBytes() + messages.getAsLong());
+        this.memory =
+                state.resources().shared(EntryMemory.class, EntryMemory::new).join();
+        this.largeEntries = new LargeEntries(environment.allocator());
         long recentBytes = RaftSettings.recentBytes(environment.heapBytes());
         this.storage = new VarveLogStorage(
                 state.log(),
                 () -> memory.recentBytes(recentBytes),
+                largeEntries,
                 members,
                 this::unreadable,
                 truncation -> transport.schedule(truncation, TRUNCATED_MILLIS));
@@ -250,6 +242,8 @@ public final class ReplicaNode implements AutoCloseable {
                 environment.ticker(),
                 memory,
                 largeEntries,
+                log -> ReplicatedLog.of(log, storage, largeEntries, this::retryLater),
+                environment.heapBytes(),
                 lease,
                 () -> Math.max(state.clusterLevel(), rootLevel.getAsInt()) >= ClusterLevel.VERSION_0_5,
                 this::sawLeader,
@@ -307,6 +301,7 @@ public final class ReplicaNode implements AutoCloseable {
         RaftAddresses.add(self.getEndpoint());
         registerProcessors();
         transport.onDisconnect(this::disconnected);
+        transport.borrowFrom(largeEntries);
         NodeOptions settings = RaftSettings.of(
                 options,
                 new RaftParts(
@@ -327,11 +322,6 @@ public final class ReplicaNode implements AutoCloseable {
         if (members.include(store.nodeId(), Long.MAX_VALUE)) {
             startedAsMember = true;
         }
-        NodeInternals internals = new NodeInternals(node);
-        internals.setReplicatedLog(largeEntries.viewOf(
-                internals.log(), task -> transport.schedule(() -> onPool(task), LargeEntries.RETRY_MILLIS)));
-        largeEntries.join(this);
-        onLargeMessage(bytes -> {});
         memory.countUnapplied(node::unappliedBytes);
         state.scrubber().add(vote.name(), vote::verify);
         haste.look(leader.name() != null, vote.term());
@@ -343,14 +333,6 @@ public final class ReplicaNode implements AutoCloseable {
         }
     }
 
-    /** Reports the messages of which a few would fill the heap; see {@link RaftTransport#onLargeMessage}. */
-    public void onLargeMessage(LongConsumer counter) {
-        transport.onLargeMessage(environment.heapBytes() / LargeEntries.HEAP_DIVISOR, bytes -> {
-            largeEntries.count(this, bytes);
-            counter.accept(bytes);
-        });
-    }
-
     /** Checks disk space and elections. */
     private void look() {
         haste.look(leader.name() != null, vote.term());
@@ -359,6 +341,7 @@ public final class ReplicaNode implements AutoCloseable {
         }
         truncation.look();
         memory.look();
+        largeEntries.look();
         storage.trimRecent();
     }
 
@@ -399,6 +382,10 @@ public final class ReplicaNode implements AutoCloseable {
         if (!closed.get()) {
             onPool(node::setTimers);
         }
+    }
+
+    private void retryLater(Runnable task) {
+        transport.schedule(() -> onPool(task), ReplicatedLog.RETRY_MILLIS);
     }
 
     private void onPool(Runnable task) {
@@ -549,8 +536,8 @@ public final class ReplicaNode implements AutoCloseable {
      * calls.
      *
      * @param term the term in which this node leads and the writes were decided; in any other term the entry is refused
-     * @param writes the frames of one client write each, or one record of {@link WriteParts}; must not be changed any
-     *     more. A commit must be proposed only when all its parts are applied
+     * @param writes the frames of one client write each, or one record of {@link WriteParts}. The node takes over
+     *     their arrays. A commit must be proposed only when all its parts are applied
      */
     public void propose(long term, List<ByteBuffer> writes, EntryCallback callback) {
         ClientProposal proposal = new ClientProposal(callback, this::leader);
@@ -581,7 +568,9 @@ public final class ReplicaNode implements AutoCloseable {
                     ? new RevisionFrame(
                             Math.max(callback.followsClock() ? time : 0, floor + 1), callback.settledLimit())
                     : null;
-            Task task = new Task(RaftEntries.data(time, stamp, writes, jump.payload()), proposal, term);
+            ByteBuffer data = RaftEntries.takeOver(time, stamp, writes, jump.payload());
+            Task task =
+                    new Task(data.limit() > LargeEntries.BYTES_MIN ? standIn(data, proposal) : data, proposal, term);
             if (!shortcuts.tryPropose(task)) {
                 node.apply(task);
             }
@@ -591,6 +580,17 @@ public final class ReplicaNode implements AutoCloseable {
         } finally {
             stamping.unlock();
         }
+    }
+
+    private ByteBuffer standIn(ByteBuffer data, ClientProposal proposal) {
+        StandIn standIn = largeEntries.add(data);
+        proposal.whenFailed(() -> onPool(() -> {
+            if (largeEntries.isUnwritten(standIn)) {
+                var _ = node.internals.log().getLastLogId(true); // Waits for the entries in the queue of the disk.
+                largeEntries.ended(standIn);
+            }
+        }));
+        return standIn.encode();
     }
 
     /** Proposes an entry that holds only the time. It makes the parts of an open large write void. */
@@ -729,7 +729,6 @@ public final class ReplicaNode implements AutoCloseable {
         transport.take(Shortcut.NONE);
         truncation.close();
         memory.close();
-        largeEntries.leave(this);
         if (silently) {
             transport.close();
             storage.shutdown();
@@ -750,6 +749,7 @@ public final class ReplicaNode implements AutoCloseable {
             logger.error("JRaft did not stop in {} s", STOP_SECONDS, e);
         }
         storage.shutdown();
+        largeEntries.close();
         appends.destroy();
         RaftAddresses.remove(self.getEndpoint());
         transport.close();

@@ -5,6 +5,7 @@ import com.alipay.sofa.jraft.Iterator;
 import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.core.StateMachineAdapter;
 import com.alipay.sofa.jraft.entity.LeaderChangeContext;
+import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.entity.RaftOutter.SnapshotMeta;
 import com.alipay.sofa.jraft.error.RaftError;
 import com.alipay.sofa.jraft.error.RaftException;
@@ -105,22 +106,16 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
                 long index = committed.getIndex();
                 storage.awaitDurable(index, committed.getTerm());
                 applyThrough(index - 1);
-                long revision = state.visibleRevision() + 1;
-                LogEntry entry = RaftEntries.writes(index, committed.getTerm(), revision, committed.getData());
-                listener.applies(entry);
-                long position = storage.position(index);
-                int level = ClusterLevel.setIn(entry.payload());
-                if (level != 0) {
-                    onceThereIsSpace(() -> state.noteLevel(level));
-                }
-                if (SplitMark.isIn(entry.payload())) {
-                    onceThereIsSpace(() -> state.apply(entry, position));
+                int writes;
+                StandIn standIn = StandIn.in(committed.getData());
+                if (standIn != null) {
+                    try (LargeEntries.Data large =
+                            storage.loadCommitted(new LogId(index, committed.getTerm()), standIn)) {
+                        writes = apply(index, committed.getTerm(), large.data());
+                    }
                 } else {
-                    state.apply(entry, position);
+                    writes = apply(index, committed.getTerm(), committed.getData());
                 }
-                state.publish();
-                int writes = count(entry.payload());
-                unreportedBytes += entry.payload().limit();
                 if (committed.done() instanceof Proposal proposal) {
                     proposal.applied(index, state.visibleRevision() + 1 - writes);
                 }
@@ -139,6 +134,25 @@ public final class ReplicaStateMachine extends StateMachineAdapter {
             Thread.currentThread().interrupt();
             throw new ApplyException(e);
         }
+    }
+
+    /** Applies an entry with client writes, and returns their number. */
+    private int apply(long index, long term, ByteBuffer data) throws IOException {
+        LogEntry entry = RaftEntries.writes(index, term, state.visibleRevision() + 1, data);
+        listener.applies(entry);
+        long position = storage.position(index);
+        int level = ClusterLevel.setIn(entry.payload());
+        if (level != 0) {
+            onceThereIsSpace(() -> state.noteLevel(level));
+        }
+        if (SplitMark.isIn(entry.payload())) {
+            onceThereIsSpace(() -> state.apply(entry, position));
+        } else {
+            state.apply(entry, position);
+        }
+        state.publish();
+        unreportedBytes += entry.payload().limit();
+        return count(entry.payload());
     }
 
     /** Adds an entry to the figures of the store, and returns the number of its writes. */

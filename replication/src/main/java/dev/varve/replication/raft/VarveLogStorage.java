@@ -2,14 +2,19 @@ package dev.varve.replication.raft;
 
 import com.alipay.sofa.jraft.entity.EnumOutter.EntryType;
 import com.alipay.sofa.jraft.entity.LogEntry;
+import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.option.LogStorageOptions;
 import com.alipay.sofa.jraft.storage.LogStorage;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogState;
 import dev.varve.storage.log.LogSurvey;
 import dev.varve.storage.log.TermRuns;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -48,6 +53,7 @@ public final class VarveLogStorage implements LogStorage {
     private final Log log;
     private final LogReader reader;
     private final RecentEntries recent;
+    private final LargeEntries large;
     private final LogMembers members;
     private final Consumer<Exception> onUnreadable;
     private final Consumer<Runnable> later;
@@ -78,21 +84,24 @@ public final class VarveLogStorage implements LogStorage {
      * @param log the log; other code may only read it
      * @param recentBytes total size of the recent entries that are kept in memory, so that a follower that lags a
      *     little is served without reading the log
+     * @param large has the data of the entries that are a {@link StandIn}
      * @param members receives the members in the log
      * @param onUnreadable called when an entry cannot be read, after which the node must stop; called by the reader,
      *     which may hold locks of JRaft
      * @param later runs a truncation of the log's start after the reads that have begun there: JRaft stops the node if
      *     it cannot read an entry that it knows
      */
-    public VarveLogStorage(
+    VarveLogStorage(
             Log log,
             LongSupplier recentBytes,
+            LargeEntries large,
             LogMembers members,
             Consumer<Exception> onUnreadable,
             Consumer<Runnable> later) {
         this.log = log;
         this.reader = new LogReader(log);
         this.recent = new RecentEntries(recentBytes);
+        this.large = large;
         this.members = members;
         this.onUnreadable = onUnreadable;
         this.later = later;
@@ -194,15 +203,79 @@ public final class VarveLogStorage implements LogStorage {
         }
     }
 
-    /** One follower at a time, since each read needs two copies of the entry for a moment. */
     private @Nullable LogEntry read(long index) throws IOException {
-        synchronized (reader) {
-            dev.varve.storage.log.LogEntry entry = reader.entry(index);
-            if (entry == null) {
-                return null;
+        LogEntry entry = reader.entry(index);
+        if (entry != null && entry.getType() == EntryType.ENTRY_TYPE_DATA) {
+            StandIn standIn = StandIn.in(entry.getData());
+            onEntry.accept(standIn == null ? entry.getData().remaining() : standIn.sizeBytes());
+        }
+        return entry;
+    }
+
+    /**
+     * Returns the data of an entry for a follower, which the caller must close. Returns null if there is no memory for
+     * it now, or if the log no longer has the entry.
+     */
+    LargeEntries.@Nullable Data tryLoad(LogId id, StandIn entry) {
+        LargeEntries.Data data = large.find(entry);
+        if (data != null) {
+            return data;
+        }
+        Account memory = large.open();
+        try {
+            return memory.tryCharge(memoryOf(entry)) ? load(id, memory) : null;
+        } catch (IOException | RuntimeException e) {
+            if (id.getIndex() >= log.firstIndex() && durableTerm(id.getIndex()) == id.getTerm()) {
+                logger.error("entry {} of the log cannot be read", id.getIndex(), e);
+                onUnreadable.accept(e);
             }
-            onEntry.accept(entry.payload().limit());
-            return RaftEntries.toRaft(entry);
+            return null;
+        }
+    }
+
+    /** Returns the data of a committed and durable entry, which the caller must close. May wait for memory. */
+    LargeEntries.Data loadCommitted(LogId id, StandIn entry) throws IOException {
+        LargeEntries.Data data = large.find(entry);
+        if (data != null) {
+            large.applied(entry);
+            return data;
+        }
+        Account memory = large.open();
+        if (!memory.awaitBlocking(memoryOf(entry), this::isStopped)) {
+            throw new IOException("entry " + id.getIndex() + " is not read: the node is stopping");
+        }
+        try {
+            return load(id, memory);
+        } catch (CorruptionException e) {
+            onUnreadable.accept(e);
+            throw e;
+        }
+    }
+
+    private static long memoryOf(StandIn entry) {
+        return Allocator.sizeOf(RecordHeader.BYTES + (long) entry.sizeBytes());
+    }
+
+    /** The result takes over the account. A failure closes it. */
+    private LargeEntries.Data load(LogId id, Account memory) throws IOException {
+        try {
+            dev.varve.storage.log.LogEntry entry = log.entry(id.getIndex());
+            if (entry == null || entry.term() != id.getTerm()) {
+                throw new IOException("entry " + id.getIndex() + " has left the log");
+            }
+            return new LargeEntries.Data(RaftEntries.takeOver(entry), memory);
+        } catch (IOException | RuntimeException e) {
+            memory.close();
+            throw e;
+        }
+    }
+
+    private boolean isStopped() {
+        lock.lock();
+        try {
+            return stopped;
+        } finally {
+            lock.unlock();
         }
     }
 
@@ -238,7 +311,7 @@ public final class VarveLogStorage implements LogStorage {
             long time = before;
             List<dev.varve.storage.log.LogEntry> converted = new ArrayList<>(entries.size());
             for (LogEntry entry : entries) {
-                dev.varve.storage.log.LogEntry next = RaftEntries.toLog(entry, time);
+                dev.varve.storage.log.LogEntry next = toLog(entry, time);
                 onEntry.accept(next.payload().limit());
                 time = next.timeMicros();
                 converted.add(next);
@@ -249,6 +322,20 @@ public final class VarveLogStorage implements LogStorage {
             }
         });
         return done ? entries.size() : 0;
+    }
+
+    private dev.varve.storage.log.LogEntry toLog(LogEntry entry, long previousMicros) {
+        StandIn standIn = StandIn.in(entry.getData());
+        if (standIn == null) {
+            return RaftEntries.toLog(entry, previousMicros);
+        }
+        try (LargeEntries.Data data = large.find(standIn)) { // It stays until it is written.
+            LogId id = entry.getId();
+            if (data == null) {
+                throw new IllegalStateException("the data of entry " + id.getIndex() + " has been dropped");
+            }
+            return RaftEntries.writes(id.getIndex(), id.getTerm(), 0, data.data());
+        }
     }
 
     private void append(List<LogEntry> entries, List<dev.varve.storage.log.LogEntry> converted) throws IOException {
@@ -265,6 +352,10 @@ public final class VarveLogStorage implements LogStorage {
                 for (LogEntry entry : entries.subList(done[0], now)) {
                     if (entry.getType() == EntryType.ENTRY_TYPE_CONFIGURATION) {
                         members.add(entry.getId().getIndex(), Configurations.of(entry));
+                    }
+                    StandIn standIn = StandIn.in(entry.getData());
+                    if (standIn != null) {
+                        large.written(standIn);
                     }
                 }
                 List<dev.varve.storage.log.LogEntry> appended = converted.subList(done[0], now);

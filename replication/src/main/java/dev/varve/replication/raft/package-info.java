@@ -8,6 +8,7 @@
  *     uses snapshots only to determine which part of the log it no longer needs.
  * <li>{@link dev.varve.replication.raft.ReplicaStateMachine}: committed entries are applied once this node's own disk
  *     has them.
+ * <li>{@link dev.varve.replication.raft.LargeEntries}: the data of a large entry is in memory once, outside JRaft.
  * <li>{@link dev.varve.replication.raft.RaftParts}: passes all of these to JRaft.
  * </ul>
  *

@@ -14,13 +14,18 @@ import org.slf4j.LoggerFactory;
  *
  * @param number the number of the call
  * @param frame the request, unpooled
- * @param requestBytes its size, which stays known when it has been sent
+ * @param release frees the memory of a large request, once; null for a small one, and when it has been sent
  * @param deadlineNanos the time when the call fails, on the transport's ticker
  * @param callback receives the answer or the failure, once
  * @param fallback runs the callback if it has no executor, or if its executor rejects it
  */
 record Call(
-        long number, ByteBuf frame, int requestBytes, long deadlineNanos, InvokeCallback callback, Executor fallback) {
+        long number,
+        ByteBuf frame,
+        @Nullable Runnable release,
+        long deadlineNanos,
+        InvokeCallback callback,
+        Executor fallback) {
 
     private static final Logger logger = LoggerFactory.getLogger(Call.class);
 
@@ -44,11 +49,14 @@ record Call(
 
     /** Returns this call without its request, which can be large, and is sent only once. */
     Call sent() {
-        return new Call(number, Unpooled.EMPTY_BUFFER, requestBytes, deadlineNanos, callback, fallback);
+        return new Call(number, Unpooled.EMPTY_BUFFER, null, deadlineNanos, callback, fallback);
     }
 
     /** Ends the call. Must be called exactly once. */
     void complete(@Nullable Object answer, @Nullable Throwable failure) {
+        if (release != null) {
+            release.run();
+        }
         if (callback instanceof Quick quick && quick.tryComplete(answer)) {
             return;
         }

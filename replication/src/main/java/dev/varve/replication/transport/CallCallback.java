@@ -16,8 +16,8 @@ public interface CallCallback {
     void failed(boolean unsent, String why);
 
     /**
-     * The call of a shard was not taken, because too many calls are in progress. The peer may have taken a later call,
-     * so a repetition would change the order.
+     * The call was not taken, because too many calls are in progress, or the peer has no memory for it. The peer may
+     * have taken a later call, so a repetition would change the order.
      */
     default void busy(String why) {
         failed(true, why);

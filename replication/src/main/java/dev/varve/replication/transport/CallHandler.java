@@ -1,5 +1,7 @@
 package dev.varve.replication.transport;
 
+import dev.varve.replication.messages.BodyWriter;
+
 /** Handles calls from other nodes. */
 @FunctionalInterface
 public interface CallHandler {
@@ -16,6 +18,11 @@ public interface CallHandler {
     interface Reply {
 
         void answer(byte[] body);
+
+        /** Like the other method. The transport sends the pieces of a large body without joining them. */
+        default void answer(BodyWriter body) {
+            answer(body.bytes());
+        }
 
         /** Ends the call without an answer. The caller takes its outcome as unknown. */
         void fail(String why);

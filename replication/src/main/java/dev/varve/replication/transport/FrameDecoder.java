@@ -1,5 +1,8 @@
 package dev.varve.replication.transport;
 
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.ByteToMessageDecoder;
@@ -13,24 +16,38 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Splits incoming bytes into frames. Invalid input throws an exception, which closes the connection: nothing after it
- * could be trusted. Confined to its event loop.
+ * could be trusted.
+ *
+ * <p>The body of a large frame is charged to the {@link Allocator} first, and then read straight into its array. A
+ * request for which there is no memory is skipped, and its receiver refuses it. Waiting would hold up the heartbeats
+ * behind it. Confined to its event loop.
  */
 final class FrameDecoder extends ByteToMessageDecoder {
 
     private static final int TLS_ALERT = 21;
     private static final int TLS_HANDSHAKE = 22;
 
-    /** The buffer for a larger frame gets its size at once. Netty would copy it after each 4 MiB. */
-    private static final int GROWING_BYTES_MAX = 16 << 20;
+    /** The fields that the checksum covers, up to the body of a frame without an envelope. */
+    private static final int HEAD_BYTES = FrameFormat.HEADER_BYTES - 8;
 
-    /** The last read of a frame may bring so much of the next ones. */
-    private static final int READ_BYTES_MAX = 128 << 10;
+    /** Raft's usual messages are never refused. Each leader limits those that it has in flight. */
+    private static final int USUAL_BYTES_MAX = 2 << 20;
+
+    private static final byte[] NO_BODY = {};
 
     private final int maxFrameBytes;
+    private final Allocator allocator;
+    private final StallTimer stall;
+
+    /** The large frame that is arriving, or null. */
+    private @Nullable Arrival arrival;
+
     private int limitBytes = FrameFormat.MAX_HELLO_BYTES;
     private boolean broken;
 
-    FrameDecoder(int maxFrameBytes) {
+    FrameDecoder(int maxFrameBytes, Allocator allocator, StallTimer stall) {
+        this.allocator = allocator;
+        this.stall = stall;
         this.maxFrameBytes = maxFrameBytes;
     }
 
@@ -46,7 +63,7 @@ final class FrameDecoder extends ByteToMessageDecoder {
             return;
         }
         broken = true;
-        Frame frame = next(in);
+        Frame frame = arrival == null ? next(in) : proceed(arrival, in);
         broken = false;
         if (frame != null) {
             out.add(frame);
@@ -70,10 +87,9 @@ final class FrameDecoder extends ByteToMessageDecoder {
             throw new TooLongFrameException("a frame of " + (length + FrameFormat.LENGTH_BYTES)
                     + " bytes exceeds the limit of " + limitBytes + " (maxFrameBytes)");
         }
-        if (in.readableBytes() < FrameFormat.LENGTH_BYTES + length) {
-            if (length > GROWING_BYTES_MAX) {
-                var _ = in.ensureWritable((int) length + READ_BYTES_MAX - in.readableBytes(), false);
-            }
+        boolean isLarge = length >= Allocator.LARGE_BYTES;
+        if (in.readableBytes()
+                < (isLarge ? FrameFormat.HEADER_BYTES + Envelope.BYTES : FrameFormat.LENGTH_BYTES + length)) {
             return null;
         }
         in.skipBytes(FrameFormat.LENGTH_BYTES);
@@ -81,17 +97,85 @@ final class FrameDecoder extends ByteToMessageDecoder {
         boolean enveloped = in.getByte(in.readerIndex() + 9) == FrameFormat.ENVELOPED
                 && length >= FrameFormat.MIN_LENGTH + Envelope.BYTES;
         int envelopeBytes = enveloped ? Envelope.BYTES : 0;
-        byte[] head = new byte[FrameFormat.HEADER_BYTES - 8 + envelopeBytes];
+        byte[] head = new byte[HEAD_BYTES + envelopeBytes];
         in.readBytes(head);
-        byte[] body = new byte[(int) length - FrameFormat.MIN_LENGTH - envelopeBytes];
+        int bodyBytes = (int) length - FrameFormat.MIN_LENGTH - envelopeBytes;
+        if (isLarge) {
+            arrival = new Arrival(head, expected, bodyBytes);
+            return proceed(arrival, in);
+        }
+        byte[] body = new byte[bodyBytes];
         in.readBytes(body);
         CRC32C crc = new CRC32C();
         crc.update(head);
         crc.update(body);
+        verify(crc, expected, length);
+        return frame(head, body, null);
+    }
+
+    private static void verify(CRC32C crc, int expected, long length) {
         if (expected != (int) crc.getValue()) {
             throw new CorruptedFrameException("the checksum of a frame of " + length + " bytes does not match");
         }
-        return frame(ByteBuffer.wrap(head).order(ByteOrder.LITTLE_ENDIAN), enveloped, body);
+    }
+
+    /** A large frame, from its header to its last byte. */
+    private final class Arrival {
+        private final byte[] head;
+        private final int expected;
+        private final int bodyBytes;
+        private final CRC32C crc = new CRC32C();
+        private final Account memory;
+
+        /** Null if there is no memory for it. */
+        private final byte @Nullable [] body;
+
+        private int readBytes;
+
+        Arrival(byte[] head, int expected, int bodyBytes) {
+            this.head = head;
+            this.expected = expected;
+            this.bodyBytes = bodyBytes;
+            crc.update(head);
+            Frame empty = frame(head, NO_BODY, null);
+            boolean isRequest = empty.kind() == MessageKind.REQUEST;
+            boolean isOwn = isRequest && empty.message() >= MessageNumbers.FIRST_OWN;
+            this.memory = allocator.open(isOwn ? Purpose.PEER : Purpose.NODE);
+            if (isOwn || (isRequest && bodyBytes > USUAL_BYTES_MAX)) {
+                this.body = memory.tryCharge(Allocator.sizeOf(bodyBytes)) ? new byte[bodyBytes] : null;
+            } else { // An answer has at most the size for which its caller has reserved memory.
+                memory.adopt(Allocator.sizeOf(bodyBytes));
+                this.body = new byte[bodyBytes];
+            }
+        }
+    }
+
+    /** Reads what has arrived of a large frame. Returns the frame once it is complete. */
+    private @Nullable Frame proceed(Arrival frame, ByteBuf in) {
+        int bytes = Math.min(in.readableBytes(), frame.bodyBytes - frame.readBytes);
+        if (frame.body == null) {
+            frame.crc.update(in.readSlice(bytes).nioBuffer());
+        } else {
+            in.readBytes(frame.body, frame.readBytes, bytes);
+            frame.crc.update(frame.body, frame.readBytes, bytes);
+        }
+        frame.readBytes += bytes;
+        if (frame.readBytes < frame.bodyBytes) {
+            stall.advance();
+            return null;
+        }
+        verify(frame.crc, frame.expected, Integer.BYTES + frame.head.length + (long) frame.bodyBytes);
+        stall.stop();
+        arrival = null;
+        return frame(frame.head, frame.body == null ? NO_BODY : frame.body, frame.memory);
+    }
+
+    @Override
+    protected void handlerRemoved0(ChannelHandlerContext context) {
+        if (arrival != null) {
+            arrival.memory.close();
+            arrival = null;
+        }
     }
 
     /**
@@ -105,12 +189,14 @@ final class FrameDecoder extends ByteToMessageDecoder {
                 && in.getByte(at + 2) != 0;
     }
 
-    private static Frame frame(ByteBuffer head, boolean enveloped, byte[] body) {
+    private static Frame frame(byte[] fields, byte[] body, @Nullable Account memory) {
+        ByteBuffer head = ByteBuffer.wrap(fields).order(ByteOrder.LITTLE_ENDIAN);
+        boolean enveloped = fields.length > HEAD_BYTES;
         MessageKind kind = MessageKind.of(head.get(8));
         if (kind == null || (head.get(9) != 0 && !(enveloped && kind == MessageKind.REQUEST))) {
             throw new CorruptedFrameException("a frame of unknown kind " + head.get(8) + " with flags " + head.get(9));
         }
         Envelope envelope = enveloped ? new Envelope(head.getInt(12), head.getInt(16)) : null;
-        return new Frame(kind, head.getLong(0), Short.toUnsignedInt(head.getShort(10)), body, envelope);
+        return new Frame(kind, head.getLong(0), Short.toUnsignedInt(head.getShort(10)), body, envelope, memory);
     }
 }

@@ -1,12 +1,16 @@
 package dev.varve.replication.transport;
 
+import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.google.protobuf.ByteString;
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.Message;
 import com.google.protobuf.WireFormat;
+import dev.varve.replication.messages.BodyWriter;
 import dev.varve.storage.format.Checksum;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
+import io.netty.buffer.CompositeByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -14,6 +18,8 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -56,8 +62,8 @@ final class FrameFormat {
 
     private static final int MAX_FAILURE_BYTES = 2048;
 
-    /** Larger entries are not copied into their frame. */
-    private static final int COPIED_BYTES_MAX = 512 << 10;
+    /** Larger entries and bodies are not copied into their frame. */
+    private static final int COPIED_BYTES_MAX = 128 << 10;
 
     private FrameFormat() {}
 
@@ -75,7 +81,8 @@ final class FrameFormat {
             int number,
             Message message) {
         if (message instanceof AppendEntriesRequest append && append.getData().size() > COPIED_BYTES_MAX) {
-            return encodeLarge(kind, call, to, number, append);
+            return encodeLarge(
+                    kind, call, to, number, append, List.of(append.getData().asReadOnlyByteBuffer()));
         }
         int size = message.getSerializedSize();
         ByteBuf frame = allocator.heapBuffer(headBytes(to) + size);
@@ -91,27 +98,57 @@ final class FrameFormat {
         return finish(frame, kind, call, to, number, size);
     }
 
+    /** Encodes a request whose last entry is a {@linkplain EntryLender placeholder} for these data. */
+    static ByteBuf encodeLent(long call, @Nullable Envelope to, AppendEntriesRequest append, ByteBuffer lent) {
+        int last = append.getEntriesCount() - 1;
+        EntryMeta placeholder = append.getEntries(last);
+        ByteString earlier = append.getData().substring(0, append.getData().size() - (int) placeholder.getDataLen());
+        AppendEntriesRequest real = append.toBuilder()
+                .setEntries(last, placeholder.toBuilder().clearChecksum().setDataLen(lent.remaining()))
+                .build();
+        List<ByteBuffer> data = List.of(earlier.asReadOnlyByteBuffer(), lent);
+        return encodeLarge(MessageKind.REQUEST, call, to, MessageNumbers.of(real), real, data);
+    }
+
     /** Protocol Buffers take fields in any order, so the data of the entries can follow all others as they are. */
     private static ByteBuf encodeLarge(
-            MessageKind kind, long call, @Nullable Envelope to, int number, AppendEntriesRequest append) {
-        ByteBuffer data = append.getData().asReadOnlyByteBuffer();
-        ByteArrayOutputStream head = new ByteArrayOutputStream();
-        head.writeBytes(new byte[headBytes(to)]);
+            MessageKind kind,
+            long call,
+            @Nullable Envelope to,
+            int number,
+            AppendEntriesRequest append,
+            List<ByteBuffer> data) {
+        ByteArrayOutputStream fields = new ByteArrayOutputStream();
         try {
-            CodedOutputStream out = CodedOutputStream.newInstance(head);
+            CodedOutputStream out = CodedOutputStream.newInstance(fields);
             append.toBuilder().clearData().build().writeTo(out);
             out.writeTag(AppendEntriesRequest.DATA_FIELD_NUMBER, WireFormat.WIRETYPE_LENGTH_DELIMITED);
-            out.writeUInt32NoTag(data.remaining());
+            out.writeUInt32NoTag(sizeOf(data));
             out.flush();
         } catch (IOException e) {
             throw new UncheckedIOException("cannot write to an array", e);
         }
-        ByteBuf first = Unpooled.wrappedBuffer(head.toByteArray());
-        header(first, kind, call, to, number, head.size() - headBytes(to) + data.remaining());
+        List<ByteBuffer> body = new ArrayList<>(data);
+        body.addFirst(ByteBuffer.wrap(fields.toByteArray()));
+        return wrap(kind, call, to, number, body);
+    }
+
+    /** Returns a frame that shares the memory of the pieces of its body. They must not change until it is sent. */
+    static ByteBuf wrap(MessageKind kind, long call, @Nullable Envelope to, int number, List<ByteBuffer> body) {
+        ByteBuf head = Unpooled.wrappedBuffer(new byte[headBytes(to)]);
+        header(head, kind, call, to, number, sizeOf(body));
         CRC32C crc = new CRC32C();
-        crc.update(first.array(), 8, head.size() - 8);
-        crc.update(data.duplicate());
-        return Unpooled.wrappedBuffer(first.setIntLE(4, (int) crc.getValue()), Unpooled.wrappedBuffer(data));
+        crc.update(head.array(), 8, headBytes(to) - 8);
+        body.forEach(piece -> crc.update(piece.duplicate()));
+        CompositeByteBuf frame = Unpooled.compositeBuffer(1 + body.size());
+        frame.addComponent(true, head.setIntLE(4, (int) crc.getValue()));
+        // A slice is big-endian, as the other components are.
+        body.forEach(piece -> frame.addComponent(true, Unpooled.wrappedBuffer(piece.slice())));
+        return frame;
+    }
+
+    private static int sizeOf(List<ByteBuffer> pieces) {
+        return Math.toIntExact(pieces.stream().mapToLong(ByteBuffer::remaining).sum());
     }
 
     /** Encodes a frame whose body is not a message. */
@@ -127,9 +164,25 @@ final class FrameFormat {
     /** Encodes a frame with a message of our own, and with its envelope if it has one. */
     static ByteBuf encode(
             ByteBufAllocator allocator, MessageKind kind, long call, @Nullable Envelope to, int number, byte[] body) {
+        if (body.length > COPIED_BYTES_MAX) {
+            return wrap(kind, call, to, number, List.of(ByteBuffer.wrap(body)));
+        }
         ByteBuf frame = allocator.heapBuffer(headBytes(to) + body.length);
         frame.setBytes(headBytes(to), body);
         return finish(frame, kind, call, to, number, body.length);
+    }
+
+    /** Like the other method, for a body that may be in pieces. */
+    static ByteBuf encode(
+            ByteBufAllocator allocator,
+            MessageKind kind,
+            long call,
+            @Nullable Envelope to,
+            int number,
+            BodyWriter body) {
+        return body.sizeBytes() > COPIED_BYTES_MAX
+                ? wrap(kind, call, to, number, body.pieces())
+                : encode(allocator, kind, call, to, number, body.bytes());
     }
 
     /** Returns the size of all that stands before the body. */

@@ -24,7 +24,6 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -180,33 +179,35 @@ public final class NettyRpcClient implements RpcClient {
         }
         RaftTransport sender = transport();
         Message message = (Message) request;
+        long call = sender.network.nextCall();
+        if (message instanceof AppendEntriesRequest append && EntryLender.hasPlaceholder(append)) {
+            EntryLender.Loan loan =
+                    sender.lender.take(append.getEntriesList().getLast().getChecksum());
+            if (loan == null) {
+                throw new NotSentException("a large entry has left the memory before it was sent");
+            }
+            ByteBuf frame = FrameFormat.encodeLent(call, sender.envelope, append, loan.data());
+            sender.send(
+                    link(endpoint),
+                    frame,
+                    loan::close,
+                    timeoutMillis,
+                    new Answered(endpoint, message, callback, callback));
+            return;
+        }
         ByteBuf frame = FrameFormat.encode(
                 UnpooledByteBufAllocator.DEFAULT,
                 MessageKind.REQUEST,
-                sender.network.nextCall(),
+                call,
                 sender.envelope,
                 MessageNumbers.of(message),
                 message);
-        RaftTransport.LargeMessages large = sender.largeMessages;
-        if (frame.readableBytes() < large.bytesMin()) {
-            InvokeCallback queued = isHeartbeat(message) ? new InOrder(callback, sender) : callback;
-            // JRaft awaits a vote only until its next attempt, which may be less than the way to a distant voter.
-            long millis = message instanceof RequestVoteRequest
-                    ? Math.max(timeoutMillis, sender.network.options.patienceMillis())
-                    : timeoutMillis;
-            sender.send(link(endpoint), frame, millis, new Answered(endpoint, message, callback, queued));
-            return;
-        }
-        LongConsumer counter = large.counter();
-        int bytes = frame.readableBytes();
-        counter.accept(bytes);
-        try {
-            InvokeCallback counted = new Counted(callback, counter, bytes);
-            sender.send(link(endpoint), frame, timeoutMillis, new Answered(endpoint, message, counted, counted));
-        } catch (RemotingException | RuntimeException e) {
-            sender.scheduleOnWorker(() -> counter.accept(-bytes), 0); // JRaft holds a lock here.
-            throw e;
-        }
+        InvokeCallback queued = isHeartbeat(message) ? new InOrder(callback, sender) : callback;
+        // JRaft awaits a vote only until its next attempt, which may be less than the way to a distant voter.
+        long millis = message instanceof RequestVoteRequest
+                ? Math.max(timeoutMillis, sender.network.options.patienceMillis())
+                : timeoutMillis;
+        sender.send(link(endpoint), frame, null, millis, new Answered(endpoint, message, callback, queued));
     }
 
     /**
@@ -249,23 +250,6 @@ public final class NettyRpcClient implements RpcClient {
         @Override
         public @Nullable Executor executor() {
             return queued.executor();
-        }
-    }
-
-    /** The callback of a large message; see {@link RaftTransport#onLargeMessage}. */
-    private record Counted(InvokeCallback callback, LongConsumer counter, int bytes) implements InvokeCallback {
-        @Override
-        public void complete(@Nullable Object result, @Nullable Throwable error) {
-            try {
-                callback.complete(result, error);
-            } finally {
-                counter.accept(-bytes);
-            }
-        }
-
-        @Override
-        public @Nullable Executor executor() {
-            return callback.executor();
         }
     }
 

@@ -32,6 +32,8 @@ final class NettyRpcServer {
 
     private static final long LOG_AGAIN_NANOS = TimeUnit.SECONDS.toNanos(10);
 
+    private static final long ORPHAN_SECONDS = 30;
+
     private final Network network;
     private final InetSocketAddress listen;
 
@@ -117,10 +119,10 @@ final class NettyRpcServer {
         if (tls != null) {
             accepted.pipeline().addLast(tls.handler(accepted.alloc(), false));
         }
-        FrameDecoder decoder = new FrameDecoder(network.options.maxFrameBytes());
+        FrameDecoder decoder = network.addFraming(accepted, network.options.maxFrameBytes());
         ServerConnection connection = new ServerConnection(this, accepted, decoder);
         connections.add(connection);
-        accepted.pipeline().addLast(decoder, connection);
+        accepted.pipeline().addLast(connection);
     }
 
     Network network() {
@@ -171,6 +173,15 @@ final class NettyRpcServer {
             network.loop.execute(task);
         } catch (RejectedExecutionException e) {
             logger.debug("the transport and all its connections are closed", e);
+        }
+    }
+
+    /** Runs a task when the commands that a closed connection has left in progress have usually ended. */
+    void afterCommands(Runnable task) {
+        try {
+            var _ = network.loop.schedule(task, ORPHAN_SECONDS, TimeUnit.SECONDS);
+        } catch (RejectedExecutionException e) {
+            task.run();
         }
     }
 

@@ -1,8 +1,12 @@
 package dev.varve.replication.transport;
 
 import com.alipay.sofa.jraft.util.ThreadPoolUtil;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
 import io.netty.channel.DefaultSelectStrategyFactory;
 import io.netty.channel.EventLoop;
 import io.netty.channel.EventLoopGroup;
@@ -41,13 +45,13 @@ final class Network {
     private static final int WORKER_QUEUE = 4096;
     private static final long CLOSE_MILLIS = 2000;
     private static final long IDLE_SECONDS = 60;
-    private static final int LARGE_CALL_BYTES = 16 << 10;
 
     final TransportIdentity identity;
     final PeerAddresses addresses;
     final TransportSecurity security;
     final TransportOptions options;
     final Ticker ticker;
+    final Allocator allocator;
     final EventLoop loop;
     final EventExecutorGroup workers;
 
@@ -70,9 +74,6 @@ final class Network {
     private final EventLoopGroup loops;
     private final AtomicLong nextCall = new AtomicLong(1);
 
-    /** The heap that large requests take, from this node and to it, until they are answered. */
-    final AtomicLong largeCallBytes = new AtomicLong();
-
     /**
      * The threads of all shards. Their tasks may wait for the lock of a shard's Raft node, and must not delay the root.
      *
@@ -86,7 +87,9 @@ final class Network {
             PeerAddresses addresses,
             InetSocketAddress listen,
             TransportOptions options,
-            Ticker ticker) {
+            Ticker ticker,
+            Allocator allocator) {
+        this.allocator = allocator;
         this.identity = identity;
         this.security = security;
         this.addresses = addresses;
@@ -167,11 +170,33 @@ final class Network {
         };
     }
 
-    /** Counts a request from its start to its answer, if it is large. Any thread may call this. */
-    void count(int requestBytes, boolean begins) {
-        if (requestBytes >= LARGE_CALL_BYTES) {
-            largeCallBytes.addAndGet((begins ? 1 : -1) * HeapBudget.arrayBytes(requestBytes));
+    /** Adds the handlers that read and write the frames of a new connection. */
+    FrameDecoder addFraming(Channel channel, int maxFrameBytes) {
+        FrameDecoder decoder = new FrameDecoder(maxFrameBytes, allocator, new StallTimer(channel, options));
+        channel.pipeline().addLast(new FrameWriter(new StallTimer(channel, options)), decoder);
+        return decoder;
+    }
+
+    /**
+     * Charges a large frame of our own, which may outlive the request for which it was made.
+     *
+     * @return the task that releases the memory; null for a small frame
+     */
+    @Nullable
+    Runnable charge(ByteBuf frame) {
+        if (frame.readableBytes() < Allocator.LARGE_BYTES) {
+            return null;
         }
+        Account memory = allocator.open(Purpose.NODE);
+        memory.adopt(Allocator.sizeOf(frame.readableBytes()));
+        return memory::close;
+    }
+
+    /** Writes a frame without a flush. {@code release} runs when the socket has it, or the connection has ended. */
+    static void write(Channel channel, ByteBuf frame, @Nullable Runnable release) {
+        var _ = release == null
+                ? channel.write(frame, channel.voidPromise())
+                : channel.write(frame).addListener(_ -> release.run());
     }
 
     long nextCall() {

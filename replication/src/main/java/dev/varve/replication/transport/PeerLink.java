@@ -6,7 +6,6 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.PingRequest;
 import com.google.protobuf.InvalidProtocolBufferException;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.buffer.ByteBuf;
-import io.netty.buffer.CompositeByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
@@ -157,7 +156,6 @@ final class PeerLink {
      * order.
      */
     void send(Call call) {
-        network.count(call.requestBytes(), true);
         if (!onLoop(() -> accept(call))) {
             finish(call, null, new NotSentException("the transport is closed"));
         }
@@ -218,11 +216,7 @@ final class PeerLink {
 
     private void write(Channel channel, Call call) {
         calls.replace(call.number(), call.sent());
-        // Netty would join the parts of a composite on the heap, before it copies them for the socket.
-        Iterable<ByteBuf> parts = call.frame() instanceof CompositeByteBuf all ? all : List.of(call.frame());
-        for (ByteBuf part : parts) {
-            var _ = channel.write(part.retainedDuplicate(), channel.voidPromise());
-        }
+        Network.write(channel, call.frame().retainedDuplicate(), call.release());
         if (!flushing) {
             flushing = true;
             // Flush after the calls that are already queued, so that they share one system call.
@@ -289,8 +283,8 @@ final class PeerLink {
                         if (tls != null) {
                             channel.pipeline().addLast(tls.handler(channel.alloc(), true));
                         }
-                        FrameDecoder decoder = new FrameDecoder(FrameFormat.MAX_ANSWER_BYTES);
-                        channel.pipeline().addLast(decoder, new Handler(decoder));
+                        FrameDecoder decoder = network.addFraming(channel, FrameFormat.MAX_ANSWER_BYTES);
+                        channel.pipeline().addLast(new Handler(decoder));
                     }
                 });
     }
@@ -343,6 +337,7 @@ final class PeerLink {
 
         @Override
         protected void channelRead0(ChannelHandlerContext context, Frame frame) {
+            frame.release(); // From here on, an answer is in the memory of its caller.
             heardNanos = network.ticker.nanos();
             pinged = false;
             if (greeting.answer() == null) {
@@ -563,7 +558,6 @@ final class PeerLink {
 
     private void finish(Call call, @Nullable Object answer, @Nullable Throwable failure) {
         release();
-        network.count(call.requestBytes(), false);
         call.complete(answer, failure);
     }
 }

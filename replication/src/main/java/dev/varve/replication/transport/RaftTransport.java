@@ -3,7 +3,9 @@ package dev.varve.replication.transport;
 import com.alipay.sofa.jraft.rpc.InvokeCallback;
 import com.alipay.sofa.jraft.rpc.RpcProcessor;
 import com.alipay.sofa.jraft.rpc.impl.ConnectionClosedEventListener;
+import dev.varve.replication.messages.BodyWriter;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.memory.Allocator;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.UnpooledByteBufAllocator;
 import io.netty.util.concurrent.EventExecutorGroup;
@@ -20,8 +22,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-import java.util.function.LongConsumer;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -57,7 +57,10 @@ public final class RaftTransport implements AutoCloseable {
     final List<Consumer<String>> connectListeners = new CopyOnWriteArrayList<>();
     final List<Consumer<String>> disconnectListeners = new CopyOnWriteArrayList<>();
     final List<ConnectionClosedEventListener> closedListeners = new CopyOnWriteArrayList<>();
-    volatile LargeMessages largeMessages = new LargeMessages(Long.MAX_VALUE, bytes -> {});
+
+    /** See {@link #borrowFrom}. */
+    volatile EntryLender lender = EntryLender.NONE;
+
     /** See {@link #limitApart}; -1 for no message. */
     volatile int limitedApart = -1;
 
@@ -66,9 +69,6 @@ public final class RaftTransport implements AutoCloseable {
 
     private final boolean ownsNetwork;
     private final AtomicBoolean closed = new AtomicBoolean();
-
-    /** See {@link #onLargeMessage}. */
-    record LargeMessages(long bytesMin, LongConsumer counter) {}
 
     private RaftTransport(Network network, boolean ownsNetwork) {
         this.network = network;
@@ -85,15 +85,7 @@ public final class RaftTransport implements AutoCloseable {
         this.heartbeats = new OrderedTasks(network::runForShard);
     }
 
-    /**
-     * Starts the network of a node.
-     *
-     * @param identity the identity of the node
-     * @param security how nodes prove their identity
-     * @param addresses the addresses of the other nodes
-     * @param listen the address to listen on; port 0 selects a free port: see {@link #address}
-     * @throws IOException if it cannot listen there
-     */
+    /** Like the other method, with unlimited memory. */
     public static RaftTransport start(
             TransportIdentity identity,
             TransportSecurity security,
@@ -102,8 +94,30 @@ public final class RaftTransport implements AutoCloseable {
             TransportOptions options,
             Ticker ticker)
             throws IOException {
+        return start(identity, security, addresses, listen, options, ticker, Allocator.unlimited());
+    }
+
+    /**
+     * Starts the network of a node.
+     *
+     * @param identity the identity of the node
+     * @param security how nodes prove their identity
+     * @param addresses the addresses of the other nodes
+     * @param listen the address to listen on; port 0 selects a free port: see {@link #address}
+     * @param allocator is charged for large frames
+     * @throws IOException if it cannot listen there
+     */
+    public static RaftTransport start(
+            TransportIdentity identity,
+            TransportSecurity security,
+            PeerAddresses addresses,
+            InetSocketAddress listen,
+            TransportOptions options,
+            Ticker ticker,
+            Allocator allocator)
+            throws IOException {
         RaftTransport transport =
-                new RaftTransport(new Network(identity, security, addresses, listen, options, ticker), true);
+                new RaftTransport(new Network(identity, security, addresses, listen, options, ticker, allocator), true);
         try {
             transport.network.server.bind();
         } catch (IOException | RuntimeException e) {
@@ -202,7 +216,18 @@ public final class RaftTransport implements AutoCloseable {
      * @param callback called once, usually on a thread of the transport
      */
     public void call(String peer, int number, byte[] body, long timeoutMillis, CallCallback callback) {
-        call(network.link(peer, envelope == null ? Lane.ROOT : Lane.CALLS), number, body, timeoutMillis, callback);
+        call(callLink(peer), request(number, body), timeoutMillis, callback);
+    }
+
+    /** Like the other method. It sends the pieces of a large body without joining them. */
+    public void call(String peer, int number, BodyWriter body, long timeoutMillis, CallCallback callback) {
+        ByteBuf frame = FrameFormat.encode(
+                UnpooledByteBufAllocator.DEFAULT, MessageKind.REQUEST, network.nextCall(), envelope, number, body);
+        call(callLink(peer), frame, timeoutMillis, callback);
+    }
+
+    private PeerLink callLink(String peer) {
+        return network.link(peer, envelope == null ? Lane.ROOT : Lane.CALLS);
     }
 
     /**
@@ -210,14 +235,17 @@ public final class RaftTransport implements AutoCloseable {
      * messages, so it may overtake other calls, and does not count against their limits.
      */
     public void callUrgently(String peer, int number, byte[] body, long timeoutMillis, CallCallback callback) {
-        call(raftLink(peer), number, body, timeoutMillis, callback);
+        call(raftLink(peer), request(number, body), timeoutMillis, callback);
     }
 
-    private void call(PeerLink link, int number, byte[] body, long timeoutMillis, CallCallback callback) {
-        ByteBuf frame = FrameFormat.encode(
+    private ByteBuf request(int number, byte[] body) {
+        return FrameFormat.encode(
                 UnpooledByteBufAllocator.DEFAULT, MessageKind.REQUEST, network.nextCall(), envelope, number, body);
+    }
+
+    private void call(PeerLink link, ByteBuf frame, long timeoutMillis, CallCallback callback) {
         try {
-            send(link, frame, timeoutMillis, new Call.Patient() {
+            send(link, frame, network.charge(frame), timeoutMillis, new Call.Patient() {
                 @Override
                 public boolean isStillAwaited() {
                     return callback.isStillAwaited();
@@ -250,8 +278,26 @@ public final class RaftTransport implements AutoCloseable {
         }
     }
 
-    /** Sends a request. Its number must come from {@link Network#nextCall}. */
-    void send(PeerLink link, ByteBuf frame, long timeoutMillis, InvokeCallback callback) throws NotSentException {
+    /**
+     * Sends a request. Its number must come from {@link Network#nextCall}.
+     *
+     * @param release runs once when the frame is no longer needed, also if this method fails
+     */
+    void send(PeerLink link, ByteBuf frame, @Nullable Runnable release, long timeoutMillis, InvokeCallback callback)
+            throws NotSentException {
+        try {
+            reserve(link, frame);
+        } catch (NotSentException e) {
+            if (release != null) {
+                release.run();
+            }
+            throw e;
+        }
+        long deadline = network.ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
+        link.send(new Call(FrameFormat.call(frame), frame, release, deadline, callback, workers()));
+    }
+
+    private void reserve(PeerLink link, ByteBuf frame) throws NotSentException {
         if (closed.get()) {
             throw new NotSentException("the transport is closed");
         }
@@ -260,8 +306,6 @@ public final class RaftTransport implements AutoCloseable {
                     + network.options.maxFrameBytes() + " (maxFrameBytes)");
         }
         link.reserve();
-        long deadline = network.ticker.nanos() + TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
-        link.send(new Call(FrameFormat.call(frame), frame, frame.readableBytes(), deadline, callback, workers()));
     }
 
     /** Returns the link for the Raft messages to a peer. */
@@ -376,11 +420,6 @@ public final class RaftTransport implements AutoCloseable {
         shortcut = newShortcut;
     }
 
-    /** Returns a gauge of the heap that the large requests of the whole node take until they are answered. */
-    public LongSupplier largeCallBytes() {
-        return network.largeCallBytes::get;
-    }
-
     private Runnable ifOpen(Runnable task) {
         return () -> {
             if (!closed.get()) {
@@ -389,13 +428,9 @@ public final class RaftTransport implements AutoCloseable {
         };
     }
 
-    /**
-     * Sets who counts Raft's large messages. JRaft keeps each in memory until it is answered.
-     *
-     * @param counter receives the size when one is sent, and the negative size when its call has ended
-     */
-    public void onLargeMessage(long bytesMin, LongConsumer counter) {
-        largeMessages = new LargeMessages(bytesMin, counter);
+    /** Sets the source of this group's large entries. */
+    public void borrowFrom(EntryLender newLender) {
+        lender = newLender;
     }
 
     /** Adds a listener that is called on the event loop when a connection that a peer made to this node ends. */

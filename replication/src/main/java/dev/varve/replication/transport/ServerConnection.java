@@ -7,6 +7,8 @@ import com.alipay.sofa.jraft.rpc.RpcContext;
 import com.alipay.sofa.jraft.rpc.RpcProcessor;
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
+import dev.varve.replication.messages.BodyWriter;
+import dev.varve.storage.memory.Account;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
@@ -111,13 +113,15 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     @Override
     protected void channelRead0(ChannelHandlerContext context, Frame frame) {
         if (ended) {
-            return;
-        }
-        if (peer == null) {
+            frame.release();
+        } else if (peer == null) {
             greet(frame);
+        } else if (frame.isSkipped()) {
+            busy(frame, "it has no free memory for a large message (--memory)");
         } else if (frame.kind() == MessageKind.REQUEST) {
             dispatch(frame);
         } else {
+            frame.release();
             refuse("a calling node must send requests, not a frame of kind " + frame.kind());
         }
     }
@@ -186,9 +190,10 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     private void dispatch(Frame frame) {
         Envelope envelope = frame.envelope();
         if ((envelope == null) != (lane == Lane.ROOT)) {
+            frame.release();
             refuse("a request must have an envelope on the connections of the shards, and none on that of the root");
         } else if (envelope == null) {
-            dispatch(frame, new Answer(frame.call(), frame.body().length, null));
+            dispatch(frame, new Answer(frame, null));
         } else {
             dispatch(frame, envelope);
         }
@@ -217,10 +222,9 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
             notTaken(
                     frame, "shard " + envelope.shard() + " does not handle message number " + frame.message() + " now");
         } else if (!load.hasRoom(frame.body().length, inProgressBytes)) {
-            String words = "too many calls for shard " + envelope.shard() + " are in progress";
-            write(FrameFormat.encodeBusy(channel.alloc(), frame.call(), words));
+            busy(frame, "too many calls for shard " + envelope.shard() + " are in progress");
         } else {
-            Answer answer = new Answer(frame.call(), frame.body().length, calls);
+            Answer answer = new Answer(frame, calls);
             answer.owner = owner;
             answer.load = load;
             load.began(answer.requestBytes);
@@ -229,13 +233,18 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     }
 
     private void notTaken(Frame frame, String words) {
+        frame.release();
         write(FrameFormat.encodeNotTaken(channel.alloc(), frame.call(), words));
+    }
+
+    private void busy(Frame frame, String words) {
+        frame.release();
+        write(FrameFormat.encodeBusy(channel.alloc(), frame.call(), words));
     }
 
     private void dispatch(Frame frame, Answer answer) {
         inProgress.add(answer);
         inProgressBytes += answer.requestBytes;
-        network.count(answer.requestBytes, true);
         regulate();
         if (frame.message() >= MessageNumbers.FIRST_OWN) {
             dispatchOwn(frame, answer);
@@ -308,6 +317,11 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         }
 
         @Override
+        public void answer(BodyWriter body) {
+            call.sendOwn(message, body);
+        }
+
+        @Override
         public void fail(String why) {
             call.fail(why);
         }
@@ -336,6 +350,8 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         } catch (RuntimeException e) {
             logger.error("the processor of {} failed", request.getClass().getSimpleName(), e);
             answer.fail("the node failed to process the request: " + e);
+        } finally {
+            answer.releaseRequest(); // Raft has copied the entries, or has charged them itself.
         }
     }
 
@@ -344,6 +360,9 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
 
         private final long call;
         private final int requestBytes;
+
+        /** Null for a small request. A call of our own keeps it until the answer, for the decoded request. */
+        private final @Nullable Account memory;
 
         /** Also true if the call has failed before its turn, because its transport was closed. */
         private final AtomicBoolean given = new AtomicBoolean();
@@ -357,10 +376,17 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         /** Null for a call of the root. */
         private final @Nullable ShardCalls shard;
 
-        Answer(long call, int requestBytes, @Nullable ShardCalls shard) {
-            this.call = call;
-            this.requestBytes = requestBytes;
+        Answer(Frame request, @Nullable ShardCalls shard) {
+            this.call = request.call();
+            this.requestBytes = request.body().length;
+            this.memory = request.memory();
             this.shard = shard;
+        }
+
+        void releaseRequest() {
+            if (memory != null) {
+                memory.close();
+            }
         }
 
         /** Returns the executor that keeps the order of the calls. */
@@ -398,11 +424,16 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
             give(FrameFormat.encode(channel.alloc(), MessageKind.RESPONSE, call, number, body));
         }
 
+        void sendOwn(int number, BodyWriter body) {
+            give(FrameFormat.encode(channel.alloc(), MessageKind.RESPONSE, call, null, number, body));
+        }
+
         void fail(String words) {
             give(FrameFormat.encodeFailure(channel.alloc(), call, words));
         }
 
         private void give(ByteBuf frame) {
+            releaseRequest();
             if (!given.compareAndSet(false, true)) {
                 frame.release();
                 return;
@@ -442,9 +473,6 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     private void send(ByteBuf frame, Answer answer) {
         inProgress.remove(answer);
         inProgressBytes -= answer.requestBytes;
-        if (!ended) {
-            network.count(answer.requestBytes, false);
-        }
         if (answer.load != null) {
             answer.load.ended(answer.requestBytes);
         }
@@ -456,7 +484,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
             frame.release();
             return;
         }
-        var _ = channel.write(frame, channel.voidPromise());
+        Network.write(channel, frame, network.charge(frame));
         if (!flushing) {
             flushing = true;
             channel.eventLoop().execute(this::flush);
@@ -529,7 +557,10 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
     private void end(boolean close) {
         if (!ended) {
             ended = true;
-            inProgress.forEach(answer -> network.count(answer.requestBytes, false)); // Some may never be answered.
+            if (!inProgress.isEmpty()) { // Some may never be answered.
+                List<Answer> open = List.copyOf(inProgress);
+                server.afterCommands(() -> open.forEach(Answer::releaseRequest));
+            }
             server.ending(this);
             if (claimed == null) {
                 server.limit().failed(acceptedNanos);

@@ -35,7 +35,7 @@ class ForwardingTurnsTest {
                     timers.add(task);
                 }
             };
-            ForwardingTurns turns = new ForwardingTurns(Calls.of(nodes.start("a")), delay, () -> memory, 1600, 0);
+            ForwardingTurns turns = new ForwardingTurns(Calls.of(nodes.start("a")), delay, memory, 1600, 0);
             assertThat(ask(turns, "first", 200)).isCompleted();
             CompletableFuture<?> leaving = ask(turns, "leaving", 200);
             CompletableFuture<?> silent = ask(turns, "silent", 200);
@@ -86,7 +86,7 @@ class ForwardingTurnsTest {
                 return held::decrementAndGet;
             };
             ForwardingTurns turns =
-                    new ForwardingTurns(Calls.of(nodes.start("b")), (task, _) -> task.run(), () -> memory, 1600, 0);
+                    new ForwardingTurns(Calls.of(nodes.start("b")), (task, _) -> task.run(), memory, 1600, 0);
 
             ForwardingTurns.Turn first = turns.new Turn("a", 60_000);
             first.begin(Tenant.SYSTEM, 200, false).join();

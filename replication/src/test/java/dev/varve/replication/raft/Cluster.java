@@ -25,6 +25,7 @@ import dev.varve.storage.io.Ticker;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogEntry;
 import dev.varve.storage.manifest.ManifestEdit;
+import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
 import dev.varve.testkit.Eventually;
@@ -91,6 +92,11 @@ final class Cluster implements Closeable {
         private volatile RaftTransport transport;
         private volatile Heard heard = new Heard();
         private volatile Runnable beforeSync = () -> {};
+
+        /** Takes effect at the next start. */
+        volatile Allocator allocator = Allocator.unlimited();
+
+        volatile long heapBytes = Runtime.getRuntime().maxMemory();
 
         Member(String name) {
             this.name = name;
@@ -266,10 +272,12 @@ final class Cluster implements Closeable {
 
     private static Environment environment(Member member) {
         return new Environment(
-                InterceptedFiles.wrap(member.files, member::beforeCall),
-                Ticker.system(),
-                InstantSource.system(),
-                new Random());
+                        InterceptedFiles.wrap(member.files, member::beforeCall),
+                        Ticker.system(),
+                        InstantSource.system(),
+                        new Random(),
+                        member.heapBytes)
+                .with(member.allocator);
     }
 
     List<Member> members() {
@@ -293,7 +301,8 @@ final class Cluster implements Closeable {
                 peer -> address(member.name, peer),
                 new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                 TransportOptions.defaults(),
-                Ticker.system());
+                Ticker.system(),
+                member.allocator);
         addresses.put(member.name, transport.address());
         member.transport = transport;
         member.heard = new Heard();

@@ -13,6 +13,7 @@ import dev.varve.storage.log.LogStart;
 import dev.varve.storage.log.LogState;
 import dev.varve.storage.log.SegmentRegistry;
 import dev.varve.storage.log.SegmentSet;
+import dev.varve.storage.memory.Allocator;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.io.Closeable;
 import java.io.IOException;
@@ -106,7 +107,12 @@ final class LogFiles implements SegmentRegistry {
         readsOfLog = reads.get();
         log.truncatePrefix(firstIndex);
         VarveLogStorage storage = new VarveLogStorage(
-                log, () -> recentBytes, new LogMembers(members::add), unreadable -> {}, Runnable::run);
+                log,
+                () -> recentBytes,
+                new LargeEntries(Allocator.unlimited()),
+                new LogMembers(members::add),
+                unreadable -> {},
+                Runnable::run);
         ConfigurationManager configurations = new ConfigurationManager();
         LogStorageOptions options = new LogStorageOptions();
         options.setConfigurationManager(configurations);

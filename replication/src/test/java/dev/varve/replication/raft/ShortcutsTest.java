@@ -5,16 +5,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.alipay.sofa.jraft.rpc.RpcRequestClosure;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
+import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesResponse;
+import com.alipay.sofa.jraft.util.Endpoint;
 import com.alipay.sofa.jraft.util.ThreadId;
+import com.google.protobuf.ByteString;
 import dev.varve.storage.log.LogState;
 import dev.varve.testkit.Eventually;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.locks.Lock;
+import java.util.function.IntPredicate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -80,24 +82,35 @@ class ShortcutsTest {
         }
     }
 
-    /** The counter of large messages admits and encodes further large writes. */
+    /** The answer may admit further large writes, which are then encoded. */
     @Test
     void theEventLoopLeavesTheAnswerToALargeMessageToAnotherThread() throws Exception {
         try (Cluster cluster = new Cluster("large", Cluster.CALM_MILLIS)) {
             cluster.found();
             Cluster.Member leader = cluster.leader();
             put(leader, 0).get();
-            BlockingQueue<String> threads = new LinkedBlockingQueue<>();
-            cluster.transport(leader).onLargeMessage(64 << 10, bytes -> {
-                if (bytes < 0) {
-                    threads.add(Thread.currentThread().getName());
-                }
-            });
+            RaftNode node = cluster.raftNode(leader);
+            Shortcuts shortcuts = new Shortcuts(node, _ -> true);
+            Endpoint follower = RaftSettings.peer(cluster.member(leader.name().equals("a") ? "b" : "a")
+                            .memberId())
+                    .getEndpoint();
+            AppendEntriesResponse success = AppendEntriesResponse.newBuilder()
+                    .setTerm(node.vote.term())
+                    .setSuccess(true)
+                    .build();
+            IntPredicate takes = bytes -> shortcuts.tryAnswer(
+                    follower,
+                    AppendEntriesRequest.newBuilder()
+                            .setTerm(node.vote.term())
+                            .setPrevLogIndex(node.log.lastIndex())
+                            .setData(ByteString.copyFrom(new byte[bytes]))
+                            .buildPartial(),
+                    success,
+                    () -> {});
 
             for (int i = 0; i < 10; i++) {
-                Cluster.put(leader.node(), new byte[1], new byte[64 << 10]).get();
-
-                assertThat(List.of(threads.take(), threads.take())).noneMatch(name -> name.startsWith("varve-raft-io"));
+                Eventually.until("the answer to a small message is taken", () -> takes.test(64 << 10));
+                assertThat(takes.test((64 << 10) + 1)).isFalse();
             }
         }
     }

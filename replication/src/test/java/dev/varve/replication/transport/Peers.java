@@ -5,6 +5,7 @@ import com.alipay.sofa.jraft.rpc.RpcRequests.ErrorResponse;
 import com.alipay.sofa.jraft.rpc.RpcRequests.PingRequest;
 import com.alipay.sofa.jraft.util.Endpoint;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.memory.Allocator;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -28,6 +29,9 @@ public final class Peers implements Closeable {
 
     /** Patient: a connection is made in the end, however busy the machine is. */
     private static final TransportOptions PATIENT = new TransportOptions(16 << 20, 1024, 64 << 20, 256, 15_000);
+
+    /** Is charged by the transports that start from now on. */
+    Allocator allocator = Allocator.unlimited();
 
     RaftTransport start(String node, TransportOptions options) throws IOException {
         return start(node, options, Ticker.system());
@@ -53,7 +57,8 @@ public final class Peers implements Closeable {
     private RaftTransport start(
             TransportIdentity identity, TransportSecurity security, TransportOptions options, Ticker ticker)
             throws IOException {
-        RaftTransport transport = RaftTransport.start(identity, security, addresses::get, anyPort(), options, ticker);
+        RaftTransport transport =
+                RaftTransport.start(identity, security, addresses::get, anyPort(), options, ticker, allocator);
         open.add(transport::close);
         addresses.put(identity.node(), transport.address());
         return transport;

@@ -22,6 +22,7 @@ import dev.varve.replication.messages.Commands;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.rpc.Calls;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.memory.Allocator;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.UnpooledByteBufAllocator;
@@ -185,7 +186,11 @@ class ShardTransportTest {
             super(
                     transport,
                     new ForwardingTurns(
-                            Calls.of(transport), transport::schedule, () -> fail("no command is large"), 1 << 30, 0),
+                            Calls.of(transport),
+                            transport::schedule,
+                            (_, _) -> fail("no command is large"),
+                            1 << 30,
+                            0),
                     1024);
         }
 
@@ -363,9 +368,11 @@ class ShardTransportTest {
     }
 
     private static Frame decode(ByteBuf frame) {
-        FrameDecoder decoder = new FrameDecoder(1 << 20);
+        EmbeddedChannel channel = new EmbeddedChannel();
+        FrameDecoder decoder =
+                new FrameDecoder(1 << 20, Allocator.unlimited(), new StallTimer(channel, TransportOptions.defaults()));
         decoder.trust();
-        EmbeddedChannel channel = new EmbeddedChannel(decoder);
+        channel.pipeline().addLast(decoder);
         channel.writeInbound(frame);
         return channel.readInbound();
     }
