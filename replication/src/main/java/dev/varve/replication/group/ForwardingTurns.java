@@ -21,7 +21,8 @@ import java.util.function.Consumer;
 
 /**
  * Lets the nodes take turns at forwarding large commands to one node. A leader holds each command until it is
- * decided, so one from every node would fill its heap. A command waits on the node of its client, which has reserved memory for it.
+ * decided, so one from every node would fill its heap. A command waits on the node of its client, which has reserved
+ * memory for it.
  *
  * <p>With shards, a node leads some groups and follows others. So each large command first gets a turn of the whole
  * cluster, from the leader of the root. Thread-safe.
