@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * One command of an upload. The client's node sends the {@link UploadRows} of a long string piece by piece, and then
- * finishes or discards them. Between two steps the upload holds no key, and the leader keeps nothing in memory. So the
- * steps are routed and repeated like any write. {@code docs/formats/raft-messages.md} has their bytes.
+ * finishes or discards them. Between two steps the upload holds no key, and needs nothing in the leader's memory. So
+ * the steps are routed and repeated like any write. {@code docs/formats/raft-messages.md} has their bytes.
  */
 @SuppressWarnings("ArrayRecordComponent") // Never compared.
 public sealed interface UploadStep extends Operation.OnKey, EncodedOperation {
@@ -51,7 +51,7 @@ public sealed interface UploadStep extends Operation.OnKey, EncodedOperation {
 
     /**
      * Stores adjacent chunks, and renews the lease. A quota refuses the piece if it would refuse the chunks so far as
-     * a value. Only the finish is charged.
+     * a value, and counts them until the upload ends. A piece without chunks announces the size of the whole value.
      *
      * @param chunks without the zeros at their ends
      * @param storedBytes the size of these chunks and all earlier ones
@@ -72,7 +72,8 @@ public sealed interface UploadStep extends Operation.OnKey, EncodedOperation {
             QuotaMeter meter = prior.command.quotas.of(key);
             if (meter != null) {
                 long replacedBytes = present.isHead ? prior.head(present).storedBytes() : present.length;
-                meter.requireRoom(storedBytes - (present.exists ? replacedBytes : 0));
+                meter.admitUpload(
+                        generation, key, storedBytes, present.exists ? replacedBytes : 0, prior.command.submittedNanos);
             }
             view.changeRows(rows(this).piece(firstIndex, chunks, prior.nowMicros()));
             return Result.of(true);
@@ -135,6 +136,7 @@ public sealed interface UploadStep extends Operation.OnKey, EncodedOperation {
         @Override
         public Result apply(KeyView keys) {
             WriteView view = (WriteView) keys;
+            leaveQuota(this, view.prior());
             if (timeToLiveMicros != AFTER_SET) {
                 Expiry expiry = timeToLiveMicros == 0 ? Expiry.NEVER : Expiry.in(timeToLiveMicros);
                 var _ = new Operation.Set(key, new byte[0], expiry).apply(view);
@@ -188,6 +190,7 @@ public sealed interface UploadStep extends Operation.OnKey, EncodedOperation {
         @Override
         public Result apply(KeyView keys) {
             WriteView view = (WriteView) keys;
+            leaveQuota(this, view.prior());
             if (!isFinished(this, view.prior())) {
                 view.dropRows(new Generation(key, generation));
             }
@@ -202,6 +205,13 @@ public sealed interface UploadStep extends Operation.OnKey, EncodedOperation {
 
     private static UploadRows rows(UploadStep step) {
         return new UploadRows(new Generation(step.key(), step.generation()));
+    }
+
+    private static void leaveQuota(UploadStep step, PriorState prior) {
+        QuotaMeter meter = prior.command.quotas.of(step.key());
+        if (meter != null) {
+            meter.endUpload(step.generation());
+        }
     }
 
     private static boolean isFinished(UploadStep step, PriorState prior) {

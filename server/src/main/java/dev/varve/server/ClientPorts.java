@@ -80,7 +80,8 @@ final class ClientPorts {
         SizeLimits limits = SizeLimits.of(options.store(), options.valueLimits());
         NetworkContext network = new NetworkContext(
                 options.timeouts(),
-                new RequestMemory(options.requestMemoryBytes(), HttpListener.bodyBytesMax(limits)),
+                new RequestMemory(
+                        options.requestMemoryBytes(), HttpListener.bodyBytesMax(limits), environment.allocator()),
                 options.maxConnections(),
                 environment.ticker()::nanos,
                 environment.wallClock());

@@ -119,6 +119,28 @@ class UploadClusterTest {
     }
 
     @Test
+    void eachNodeTestsAConditionAndAQuotaBeforeTheBody() throws IOException {
+        start(3);
+        assertThat(Uploader.put(cluster.server("a"), Way.PUT, "k", VALUE)).isEqualTo(OK);
+        try (QuotaClient client = new QuotaClient(cluster.server("a"))) {
+            client.set("q", 1 << 20, "refuse");
+        }
+        for (String node : cluster.nodes()) {
+            assertThat(firstStatus(node, "k", "If-None-Match: *\r\n")).isEqualTo(412);
+            assertThat(firstStatus(node, "k", "If-Match: *\r\n")).isEqualTo(100);
+            assertThat(firstStatus(node, "q", "")).isEqualTo(507);
+        }
+    }
+
+    private int firstStatus(String node, String key, String condition) throws IOException {
+        try (RawClient http = new RawClient(cluster.http(node))) {
+            String size = "Content-Length: " + Uploader.STRING_BYTES_MAX + "\r\nExpect: 100-continue\r\n";
+            return http.exchange(RawClient.head("PUT /v1/key?key=" + key, size, condition))
+                    .status();
+        }
+    }
+
+    @Test
     void theRowsOfAnUploadFollowTheirKeyThroughSplitsAMoveAndAMerge() throws IOException {
         start(4);
         beginThrough(cluster.nodes());

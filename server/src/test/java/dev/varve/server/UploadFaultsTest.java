@@ -199,7 +199,8 @@ class UploadFaultsTest {
         Timeouts patient = Timeouts.defaults().withRequest(Duration.ofMinutes(3));
         ServerOptions options =
                 options().requestMemoryBytes(128 << 20).timeouts(patient).build();
-        try (VarveServer server = VarveServer.start(options, files.environment());
+        try (VarveServer server =
+                        VarveServer.start(options, Uploader.withTransferBytes(files.environment(), 128 << 20));
                 QuotaClient client = new QuotaClient(server);
                 ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
             List<Future<String>> answers = new ArrayList<>();
@@ -225,12 +226,12 @@ class UploadFaultsTest {
 
     @Test
     void uploadsWaitForMemoryWhileSmallWritesPass() throws Exception {
-        try (VarveServer server =
-                        VarveServer.start(options().requestMemoryBytes(4 << 20).build());
+        try (VarveServer server = VarveServer.start(
+                        options().build(), Uploader.withTransferBytes(Environment.system(), 2 << 20));
                 QuotaClient client = new QuotaClient(server);
                 ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
             List<Callable<String>> uploads = new ArrayList<>();
-            for (int i = 0; i < 12; i++) {
+            for (int i = 0; i < 16; i++) { // Seven have room.
                 Uploader uploader = new Uploader(server, i % 2 == 0 ? Way.PUT : Way.SET, "k" + i % 3, NEW);
                 uploads.add(() -> {
                     try (uploader) {

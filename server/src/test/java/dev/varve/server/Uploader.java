@@ -10,6 +10,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.io.Environment;
 import java.io.IOException;
 import java.util.Random;
 import java.util.zip.CRC32;
@@ -55,6 +56,11 @@ final class Uploader implements AutoCloseable {
                         .withMaxBatchBytes(1 << 20)
                         .withSegmentBytes(4 << 20))
                 .maxStringBytes(STRING_BYTES_MAX);
+    }
+
+    /** Returns an environment whose heap gives transfers this much memory. */
+    static Environment withTransferBytes(Environment usual, long bytes) {
+        return new Environment(usual.files(), usual.ticker(), usual.wallClock(), usual.random(), 16 * bytes);
     }
 
     /** Returns random bytes, one in each character. */

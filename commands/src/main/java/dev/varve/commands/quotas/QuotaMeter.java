@@ -1,5 +1,7 @@
 package dev.varve.commands.quotas;
 
+import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreException;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -79,6 +81,7 @@ public final class QuotaMeter {
     /** Writes that were submitted until then do not wait; null if there is no such time. */
     private @Nullable Long hurriedNanos;
 
+    private final UnfinishedUploads uploads = new UnfinishedUploads();
     private boolean isClosed;
     private List<Runnable> waiters = new ArrayList<>();
 
@@ -115,7 +118,9 @@ public final class QuotaMeter {
      * @param retry is run once, by the keeper, if the write waits
      */
     public synchronized Verdict admit(long bytes, boolean takes, long submittedNanos, Runnable retry) {
-        Verdict verdict = bytes == 0 || isClosed ? Verdict.PASSES : judge(bytes, takes, submittedNanos);
+        Verdict verdict = bytes == 0 || isClosed
+                ? Verdict.PASSES
+                : judge(bytes, uploads.addedBytes(submittedNanos), takes, submittedNanos);
         switch (verdict) {
             case PASSES -> pendingBytes += bytes;
             case WAITS -> {
@@ -129,19 +134,53 @@ public final class QuotaMeter {
 
     /** Refuses a part of a write that will add at least this much, if the whole would be refused. Charges nothing. */
     public synchronized void requireRoom(long bytes) {
-        Verdict verdict = bytes <= 0 || isClosed ? Verdict.PASSES : judge(bytes, false, 0);
+        requireRoom(bytes, 0);
+    }
+
+    /**
+     * Counts an unfinished upload until {@link #endUpload}, or refuses it if its value would be refused.
+     *
+     * @param bytes the size that the upload has reached, or has announced
+     * @param replacedBytes the size of the key's present value
+     */
+    public synchronized void admitUpload(long generation, byte[] key, long bytes, long replacedBytes, long nowNanos) {
+        long size = Math.max(bytes, uploads.remove(generation)); // Pieces may come in any order.
+        long others = uploads.addedBytes(nowNanos);
+        uploads.put(generation, key, size, replacedBytes, nowNanos);
+        try {
+            requireRoom(uploads.addedBytes(nowNanos) - others, others);
+        } catch (StoreException refusal) { // The other uploads can go on in its room.
+            endUpload(generation);
+            throw refusal;
+        }
+    }
+
+    /** Stops counting an upload, because it is discarded, or is about to be admitted as a write. */
+    public synchronized void endUpload(long generation) {
+        var _ = uploads.remove(generation);
+    }
+
+    /** Stops counting the uploads of keys that this node no longer leads. Their new leader counts them. */
+    public synchronized void forgetUploads(KeyRange range) {
+        uploads.removeAll(range);
+    }
+
+    private void requireRoom(long bytes, long uploadedBytes) {
+        Verdict verdict = bytes <= 0 || isClosed ? Verdict.PASSES : judge(bytes, uploadedBytes, false, 0);
         if (verdict == Verdict.FULL || verdict == Verdict.TOO_LARGE) {
             refusedWrites++;
             throw verdict == Verdict.FULL ? QuotaExceeded.full(quota) : QuotaExceeded.partTooLarge(quota, bytes);
         }
     }
 
-    private Verdict judge(long bytes, boolean takes, long submittedNanos) {
+    /** @param uploadedBytes what the unfinished uploads of others add */
+    private Verdict judge(long bytes, long uploadedBytes, boolean takes, long submittedNanos) {
+        long used = usedBytes + (takes ? 0 : uploadedBytes); // An upload must not stop the consumers of a queue.
         Quota now = quota;
         long reserve = takes ? TAKERS_BYTES : 0;
-        if (now.keptBytes(usedBytes, lastingBytes) >= (takes ? now.waitBytes() + reserve : now.maxBytes())) {
+        if (now.keptBytes(used, lastingBytes) >= (takes ? now.waitBytes() + reserve : now.maxBytes())) {
             return Verdict.FULL;
-        } else if (bytes > Math.max(0, now.maxBytes() - usedBytes) + now.maxBytes() / 20 + WRITE_BYTES) {
+        } else if (bytes > Math.max(0, now.maxBytes() - used) + now.maxBytes() / 20 + WRITE_BYTES) {
             return Verdict.TOO_LARGE;
         }
         boolean isHurried = hurriedNanos != null && submittedNanos - hurriedNanos <= 0;

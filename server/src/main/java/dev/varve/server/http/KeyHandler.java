@@ -5,6 +5,7 @@ import dev.varve.protocol.LongValue;
 import dev.varve.protocol.Problem;
 import dev.varve.server.net.Intake;
 import dev.varve.server.net.Refusals;
+import dev.varve.server.net.TransferLease;
 import dev.varve.service.ItemsQuery;
 import dev.varve.service.ItemsReader;
 import dev.varve.service.RangeQuery;
@@ -64,6 +65,9 @@ final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
 
     /** The download that no stream has taken over yet. */
     private @Nullable Download opening;
+
+    /** Null unless the current request is a download. */
+    private @Nullable TransferLease downloadMemory;
 
     KeyHandler(HttpConnection connection) {
         this.connection = connection;
@@ -295,22 +299,39 @@ final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
     // ---- Chunked strings ----
 
     private void download(byte[] key, ReadTerms terms) {
+        connection.reader().releaseLease();
+        TransferLease memory = new TransferLease(connection);
+        downloadMemory = memory;
         Consumer<Download> open = download -> {
             opening = download;
             download.open(connection::later, found -> {
                 opening = null;
+                memory.reduce(download.memoryBytes());
                 LongValue chunks = found.chunks();
                 if (chunks == null) { // The key was replaced meanwhile.
                     download.close();
+                    releaseDownload();
                     get(present(), key, terms, form);
                 } else if (!streams(download, found, chunks)) {
                     download.close();
                 }
             });
         };
-        withMemory(
-                Download.MEMORY_BYTES,
-                () -> connection.server().keys().download(present().caller(), key, terms, this, open));
+        Runnable begin = () -> connection.server().keys().download(present().caller(), key, terms, this, open);
+        if (memory.tryHold(Download.MEMORY_BYTES)) {
+            begin.run();
+        } else {
+            Executor suspended = connection.suspend(TransferLease.noMemory());
+            memory.await(Download.MEMORY_BYTES, () -> suspended.execute(begin));
+        }
+    }
+
+    /** Frees the memory of a download, because its request has ended. */
+    void releaseDownload() {
+        if (downloadMemory != null) {
+            downloadMemory.close();
+            downloadMemory = null;
+        }
     }
 
     /** Answers from the snapshot, which may be newer than the first read. Returns false if no bytes are needed. */

@@ -1,9 +1,18 @@
 package dev.varve.server.http;
 
 import dev.varve.commands.Write;
+import dev.varve.commands.operations.Operation;
+import dev.varve.commands.operations.Result;
+import dev.varve.server.net.Refusals;
+import dev.varve.service.ServiceException;
+import dev.varve.service.WriteOutcome;
 import dev.varve.service.WriteTerms;
+import dev.varve.service.routing.KeyValueService;
 import dev.varve.service.uploads.Upload;
+import dev.varve.storage.format.ClusterLevel;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -26,6 +35,48 @@ record PutHandler(
     public void handle(HttpConnection connection, Request request, byte[] value) {
         Write put = timeToLive == null ? new Write().put(key, value) : new Write().put(key, value, timeToLive);
         connection.submit(request, conditional(connection, put), terms, answer);
+    }
+
+    /** Returns false if the request may repeat one that has succeeded. It must then get the first answer. */
+    boolean mayBeRefusedEarly() {
+        return terms.idempotencyKey() == null;
+    }
+
+    /**
+     * Tests the condition alone, before the client sends the body. Answers if it does not hold, and otherwise goes on.
+     * The write tests the condition again, and meets any failure of this test itself.
+     */
+    void checkCondition(HttpConnection connection, Request request, Runnable goOn) {
+        KeyValueService keys = connection.server().keys();
+        Write test = conditional(
+                connection, new Write().add(Operation.Get.withoutValue(key)).continueOnFailure(Integer.MAX_VALUE));
+        if (keys.levelDue() < ClusterLevel.TRANSACTIONS) { // The test would raise the level, and the put may not.
+            goOn.run();
+            return;
+        }
+        Executor suspended = connection.suspend(Refusals.deadlineExceeded());
+        WriteOutcome outcome = new WriteOutcome() {
+            @Override
+            public void committed(long revision, List<Result> results) {
+                suspended.execute(goOn);
+            }
+
+            @Override
+            public void conditionFailed(int index, long keyRevision) {
+                suspended.execute(() -> {
+                    Exchange exchange = new Exchange(connection, request, 0, terms.durability(), answer);
+                    connection.reader().skipBody();
+                    connection.enqueue(exchange);
+                    exchange.conditionFailed(index, keyRevision);
+                });
+            }
+
+            @Override
+            public void failed(ServiceException failure) {
+                suspended.execute(goOn);
+            }
+        };
+        keys.write(request.caller(), test, terms, outcome);
     }
 
     /** Sets the key to an upload whose pieces are stored, and closes the upload afterwards. */

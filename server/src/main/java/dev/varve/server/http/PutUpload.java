@@ -4,7 +4,6 @@ import dev.varve.protocol.ProblemException;
 import dev.varve.server.net.BodyUpload;
 import dev.varve.service.ServiceException;
 import dev.varve.service.SizeLimits;
-import dev.varve.service.uploads.Upload;
 import dev.varve.service.uploads.UploadSizes;
 import io.netty.buffer.ByteBuf;
 import java.util.ArrayDeque;
@@ -27,6 +26,9 @@ final class PutUpload {
 
     private long receivedBytes;
     private boolean isComplete;
+
+    /** Tells the client to send the body. Null when that has happened. */
+    private @Nullable Runnable invitation;
 
     private PutUpload(HttpConnection connection, Request request, PutHandler put, UploadSizes sizes) {
         this.connection = connection;
@@ -57,12 +59,29 @@ final class PutUpload {
         return sizes == null || length <= sizes.plainBytesMax() ? null : new PutUpload(connection, request, put, sizes);
     }
 
+    /** Returns the upload for a body without a length that has no memory to stay whole, or null if it must. */
+    static @Nullable PutUpload ofShort(HttpConnection connection, Request request) {
+        ServerContext server = connection.server();
+        if (!(request.handler() instanceof PutHandler put) || server.awaited() != null || request.sender() == null) {
+            return null;
+        }
+        int level = server.keys().levelDue();
+        UploadSizes sizes = UploadSizes.allowsShort(level) ? UploadSizes.of(put.key(), server.limits(), level) : null;
+        return sizes == null ? null : new PutUpload(connection, request, put, sizes);
+    }
+
     long receivedBytes() {
         return receivedBytes;
     }
 
-    /** Begins to store the body. The request has its memory, and the earlier ones are answered. */
-    void start() {
+    /**
+     * Begins to store the body. The earlier requests are answered.
+     *
+     * @param askedBytes the length of a body that the client holds back until it is invited; otherwise 0
+     * @param invite runs when the upload has its memory, and its quota has room for that length
+     */
+    void start(int askedBytes, Runnable invite) {
+        invitation = invite;
         long timeoutNanos = request.deadlineNanos() - request.startNanos();
         BodyUpload.Target target = new BodyUpload.Target(request.caller(), put.key(), sizes, put.terms(), timeoutNanos);
         try {
@@ -70,6 +89,9 @@ final class PutUpload {
         } catch (ServiceException e) {
             connection.reader().refuse(Problems.of(e));
             return;
+        }
+        if (askedBytes > 0 && put.mayBeRefusedEarly()) {
+            body.upload().announce(askedBytes);
         }
         connection.reader().awaitBody();
         proceed();
@@ -99,6 +121,14 @@ final class PutUpload {
             connection.reader().refuse(Problems.of(failure));
             return;
         }
+        if (invitation != null) {
+            if (!body.tryBegin()) {
+                return;
+            }
+            Runnable invite = invitation;
+            invitation = null;
+            invite.run();
+        }
         for (ByteBuf part = waiting.peek(); part != null; part = waiting.peek()) {
             var _ = body.take(part, part.readableBytes());
             if (part.isReadable()) {
@@ -106,7 +136,7 @@ final class PutUpload {
             }
             waiting.remove().release();
         }
-        connection.reader().reduceLease(Upload.MEMORY_BYTES); // A body without a length has begun in one array.
+        connection.reader().releaseLease(); // A body without a length has begun in one array.
         if (isComplete && body.tryEnd()) {
             connection.reader().bodyEnded(request);
             put.finish(connection, request.until(body.deadlineNanos()), body.upload(), (int) receivedBytes);

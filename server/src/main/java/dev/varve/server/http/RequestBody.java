@@ -9,25 +9,18 @@ import java.util.function.LongFunction;
 /**
  * Receives the body of a request. A body with a {@code Content-Length} goes into the array that the store will keep.
  * This array is allocated only after the first {@value #FIRST_BYTES_MAX} bytes, so clients that stall cost little
- * memory, whatever length they announced. A chunked body goes into a growing array, for which memory is reserved as it
- * grows. A body that is not kept is counted and discarded. Used only on one event loop.
+ * memory, whatever length they announced. A chunked body goes into a growing array, for which the caller reserves
+ * memory as it grows. A body that is not kept is counted and discarded. Used only on one event loop.
  */
 final class RequestBody {
 
     private static final int GROWTH_BYTES_MIN = 4096;
     private static final int FIRST_BYTES_MAX = 16 << 10;
 
-    /** Reserves memory for a chunked body that grows to the given size, or throws a {@link ProblemException}. */
-    @FunctionalInterface
-    interface Reservation {
-        void reserve(long bytes);
-    }
-
     private final long contentLength;
     private final boolean kept;
     private final long limitBytes;
     private final LongFunction<ProblemException> tooLarge;
-    private final Reservation reservation;
 
     private long receivedBytes;
     private byte[] bytes = new byte[0];
@@ -40,23 +33,17 @@ final class RequestBody {
      * @param limitBytes the maximum size, at least the content length
      * @param tooLarge creates the error for a larger body from its size, or from -1 if that is unknown
      */
-    RequestBody(
-            long contentLength,
-            boolean kept,
-            long limitBytes,
-            LongFunction<ProblemException> tooLarge,
-            Reservation reservation) {
+    RequestBody(long contentLength, boolean kept, long limitBytes, LongFunction<ProblemException> tooLarge) {
         this.contentLength = contentLength;
         this.kept = kept;
         this.limitBytes = limitBytes;
         this.tooLarge = tooLarge;
-        this.reservation = reservation;
     }
 
     /**
      * Reads the next piece completely.
      *
-     * @throws ProblemException if the body is too large, or there is too little memory
+     * @throws ProblemException if the body is too large
      */
     void take(ByteBuf piece) {
         int count = piece.readableBytes();
@@ -90,18 +77,21 @@ final class RequestBody {
         return bytes.length == receivedBytes ? bytes : Arrays.copyOf(bytes, (int) receivedBytes);
     }
 
-    private void ensureRoom(int count) {
+    /** Returns the size of the new array that the next piece needs, or 0 if it needs none or is refused. */
+    long grownBytes(int count) {
         long needed = receivedBytes + count;
-        if (needed <= bytes.length) {
-            return;
+        if (needed <= bytes.length || needed > limitBytes) {
+            return 0;
+        } else if (contentLength >= 0) {
+            return needed <= FIRST_BYTES_MAX ? Math.min(contentLength, FIRST_BYTES_MAX) : contentLength;
         }
-        long grown;
-        if (contentLength >= 0) {
-            grown = needed <= FIRST_BYTES_MAX ? Math.min(contentLength, FIRST_BYTES_MAX) : contentLength;
-        } else {
-            grown = Math.min(limitBytes, Math.max(Math.max(needed, GROWTH_BYTES_MIN), 2L * bytes.length));
-            reservation.reserve(grown);
+        return Math.min(limitBytes, Math.max(Math.max(needed, GROWTH_BYTES_MIN), 2L * bytes.length));
+    }
+
+    private void ensureRoom(int count) {
+        long grown = grownBytes(count);
+        if (grown > 0) {
+            bytes = Arrays.copyOf(bytes, (int) grown);
         }
-        bytes = Arrays.copyOf(bytes, (int) grown);
     }
 }

@@ -1,12 +1,13 @@
 package dev.varve.server.http;
 
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
 import dev.varve.server.net.Intake;
 import dev.varve.server.net.Refusals;
+import dev.varve.server.net.RequestMemory;
 import dev.varve.service.ServiceException;
-import dev.varve.service.uploads.Upload;
 import io.netty.buffer.Unpooled;
 import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpHeaderNames;
@@ -22,6 +23,12 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     /** How many bytes are read ahead while no request can begin. After that, the socket is not read. */
     private static final int READ_AHEAD_BYTES = 16 << 10;
 
+    /** A shorter body costs less than a test of its condition. */
+    private static final int CHECKED_BYTES_MIN = 1 << 20;
+
+    /** A body without a length that has to wait for memory asks for at least this much. */
+    private static final int AWAITED_BYTES_MIN = 256 << 10;
+
     private static final byte[] NO_BYTES = new byte[0];
 
     /** A longer {@code Host} is not remembered, since an idle connection would keep it. */
@@ -36,9 +43,13 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     private @Nullable RequestBody body;
     private @Nullable PutUpload upload;
     private @Nullable Problem problemBehindBody;
+    private @Nullable PausedBody paused;
 
     /** The last {@code Host} that has passed the check. A client mostly repeats it. */
     private @Nullable String acceptedHost;
+
+    /** A body without a length that waits for memory: its next piece, and the small lease of its beginning. */
+    private record PausedBody(HttpContent piece, Tenant tenant, long leaseBytes) {}
 
     RequestReader(HttpConnection connection) {
         super(connection);
@@ -185,27 +196,47 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
 
     private void beginBody(RequestHead head, Request understood) {
         try {
-            PutUpload put = PutUpload.of(connection, understood, head.contentLength(), true);
-            if (put != null) {
-                upload = put;
-                whenFirst(() -> withMemory(Upload.MEMORY_BYTES, () -> invite(head, put::start)));
-                return;
-            }
+            upload = PutUpload.of(connection, understood, head.contentLength(), true);
         } catch (ProblemException e) {
             refuseBeforeBody(head, understood, e.problem());
             return;
         }
         BodyRule rule = understood.body();
-        if (head.contentLength() > rule.bytesMax(server.limits())) {
+        if (upload == null && head.contentLength() > rule.bytesMax(server.limits())) {
             refuseBeforeBody(
                     head,
                     understood,
                     rule.tooLarge(head.contentLength(), server.limits()).problem());
-            return;
+        } else if (awaitsInvitation(head)
+                && (head.contentLength() < 0 || head.contentLength() >= CHECKED_BYTES_MIN || upload != null)
+                && understood.handler() instanceof PutHandler put
+                && put.condition() != null
+                && put.mayBeRefusedEarly()) {
+            whenFirst(() -> {
+                work();
+                put.checkCondition(connection, understood, () -> {
+                    admitBody(head, rule);
+                    advance();
+                });
+            });
+        } else {
+            admitBody(head, rule);
         }
-        // Memory for a chunked body is reserved as it arrives.
-        long memory = head.contentLength() < 0 ? 0 : rule.memoryBytes(head.contentLength());
-        withMemory(memory, () -> expectBody(head, rule));
+    }
+
+    private void admitBody(RequestHead head, BodyRule rule) {
+        PutUpload put = upload;
+        if (put != null) {
+            whenFirst(() ->
+                    put.start(awaitsInvitation(head) ? (int) head.contentLength() : 0, () -> invite(head, () -> {})));
+        } else { // Memory for a chunked body is reserved as it arrives.
+            long memory = head.contentLength() < 0 ? 0 : rule.memoryBytes(head.contentLength());
+            withMemory(memory, () -> expectBody(head, rule));
+        }
+    }
+
+    private boolean awaitsInvitation(RequestHead head) {
+        return head.expectsContinue() && !hasInput();
     }
 
     private void expectBody(RequestHead head, BodyRule rule) {
@@ -213,8 +244,7 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
                 head.contentLength(),
                 rule.keeps(),
                 rule.bytesMax(server.limits()),
-                actual -> rule.tooLarge(actual, server.limits()),
-                bytes -> reserveGrown(rule.memoryBytes(bytes)));
+                actual -> rule.tooLarge(actual, server.limits()));
         if (head.expectsContinue()) {
             invite(head, this::awaitBody);
         } else {
@@ -224,7 +254,7 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
 
     /** Sends {@code 100 Continue} if the client waits for that, and then runs a task. */
     private void invite(RequestHead head, Runnable then) {
-        if (head.expectsContinue() && !hasInput()) {
+        if (awaitsInvitation(head)) {
             whenFirst(() -> {
                 connection.write(Unpooled.wrappedBuffer(AnswerWriter.CONTINUE));
                 connection.flush();
@@ -241,8 +271,8 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
             if (piece.decoderResult().isFailure()) {
                 throw RequestHead.bodyNotDecoded();
             }
-            if (body != null && body.grows()) {
-                uploadIfLong(body, piece.content().readableBytes());
+            if (body != null && body.grows() && !makeRoom(body, piece)) {
+                return;
             }
             if (upload != null) {
                 upload.add(piece.content().retain(), piece instanceof LastHttpContent);
@@ -259,21 +289,58 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
         if (upload != null && wasUpload) {
             upload.proceed();
         } else if (upload != null) {
-            whenFirst(upload::start);
+            PutUpload begun = upload;
+            whenFirst(() -> begun.start(0, () -> {}));
         } else if (piece instanceof LastHttpContent) {
             endBody();
         }
     }
 
-    /** Turns a body without a length into an upload, if its next piece makes it too long for one write. */
-    private void uploadIfLong(RequestBody begun, int nextBytes) {
-        PutUpload put =
-                PutUpload.of(connection, Objects.requireNonNull(request), begun.receivedBytes() + nextBytes, false);
-        if (put != null) {
-            upload = put;
-            body = null;
-            put.add(begun.received(), false);
-            reserveGrown(leaseBytes() + Upload.MEMORY_BYTES);
+    /**
+     * Finds room for the next piece of a body without a length. Returns false if the piece waits for memory. A body
+     * that holds much memory must not wait for more. It becomes an upload instead, as does one that is too long.
+     */
+    private boolean makeRoom(RequestBody begun, HttpContent piece) {
+        Request current = Objects.requireNonNull(request);
+        int nextBytes = piece.content().readableBytes();
+        PutUpload put = PutUpload.of(connection, current, begun.receivedBytes() + nextBytes, false);
+        if (put == null) {
+            long needed = current.body().memoryBytes(begun.grownBytes(nextBytes));
+            if (needed <= leaseBytes() || growLease(needed)) {
+                return true;
+            } else if (!RequestMemory.isLarge(leaseBytes())) {
+                paused = new PausedBody(piece.retain(), leaseTenant(), takeLease());
+                withMemory(Math.max(needed, AWAITED_BYTES_MIN), this::resumePaused);
+                return false;
+            }
+            put = PutUpload.ofShort(connection, current);
+        }
+        if (put == null) {
+            throw new ProblemException(Refusals.overloaded("There is not enough memory for the chunked body."));
+        }
+        upload = put;
+        body = null;
+        put.add(begun.received(), false);
+        return true;
+    }
+
+    private void resumePaused() {
+        HttpContent piece = Objects.requireNonNull(paused).piece.retain();
+        releasePaused();
+        try {
+            awaitBody();
+            takeBody(piece);
+        } finally {
+            piece.release();
+        }
+    }
+
+    private void releasePaused() {
+        PausedBody ended = paused;
+        paused = null;
+        if (ended != null) {
+            ended.piece.release();
+            connection.loop().network().memory().release(ended.tenant, ended.leaseBytes);
         }
     }
 
@@ -305,19 +372,13 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
         work();
     }
 
-    /** Reserves memory for a growing chunked body. */
-    private void reserveGrown(long bytes) {
-        if (!growLease(bytes)) {
-            throw new ProblemException(Refusals.overloaded("There is not enough memory for the chunked body."));
-        }
-    }
-
     // ---- Ends of requests ----
 
     @Override
     protected void next() {
         request = null;
         body = null;
+        connection.keys().releaseDownload();
         super.next();
     }
 
@@ -338,13 +399,20 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
         Request refused = request != null
                 ? request
                 : Request.refused(null, connection.loop().now(), false, null);
+        skipBody();
+        connection.answer(refused, problem);
+    }
+
+    /** Gives the current request up. The connection closes after its answer. */
+    void skipBody() {
         abandon();
         connection.takeNoMore();
-        connection.answer(refused, problem);
     }
 
     @Override
     protected void abandon() {
+        releasePaused();
+        connection.keys().releaseDownload();
         problemBehindBody = null;
         if (upload != null) { // Some clients read no answer until they have sent the whole body.
             drainBody(server.limits().stringBytesMax());

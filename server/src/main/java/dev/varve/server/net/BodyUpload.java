@@ -1,6 +1,6 @@
 package dev.varve.server.net;
 
-import dev.varve.commands.sharing.Tenant;
+import dev.varve.protocol.Problem;
 import dev.varve.service.Caller;
 import dev.varve.service.WriteTerms;
 import dev.varve.service.routing.KeyValueService;
@@ -12,9 +12,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Passes the body of a request to an {@link Upload}, and stops reading while the store is behind. The request has no
- * deadline meanwhile. The client must keep the times for bodies, and the store has the request's timeout for each
- * piece. Used only on the connection's event loop.
+ * Passes the body of a request to an {@link Upload}, and stops reading while the store is behind or memory is lacking.
+ * The request has no deadline meanwhile. The client must keep the times for bodies, and the server has the request's
+ * timeout for each pause. Used only on the connection's event loop.
  */
 public final class BodyUpload implements Upload.Owner {
 
@@ -23,8 +23,9 @@ public final class BodyUpload implements Upload.Owner {
     private final long timeoutNanos;
     private final Runnable onProgress;
     private final Upload upload;
+    private final TransferLease memory;
 
-    /** Since when the body waits for the store; null while it waits for the client. */
+    /** Since when the body waits for the server; null while it waits for the client. */
     private @Nullable Long pausedNanos;
 
     private long longestPauseNanos;
@@ -38,9 +39,9 @@ public final class BodyUpload implements Upload.Owner {
     public record Target(Caller caller, byte[] key, UploadSizes sizes, WriteTerms terms, long timeoutNanos) {}
 
     /**
-     * Begins the upload of the current request, which has reserved {@link Upload#MEMORY_BYTES}.
+     * Begins the upload of the current request.
      *
-     * @param onProgress runs when a piece has ended. The body is read on, unless this pauses it again
+     * @param onProgress runs when memory has come, or a piece has ended. The body is read on, unless this pauses it
      * @throws dev.varve.service.ServiceException if the store is being replaced
      */
     public BodyUpload(Connection connection, KeyValueService keys, Target target, Runnable onProgress) {
@@ -49,11 +50,24 @@ public final class BodyUpload implements Upload.Owner {
         this.timeoutNanos = target.timeoutNanos;
         this.onProgress = onProgress;
         this.upload = new Upload(keys, target.caller, target.key, target.sizes, target.terms, this);
+        this.memory = new TransferLease(connection);
         intake.upload = this;
+        if (!memory.tryHold(Upload.MEMORY_BYTES)) {
+            memory.await(Upload.MEMORY_BYTES, this::resume);
+        }
     }
 
     public Upload upload() {
         return upload;
+    }
+
+    /** Returns whether the upload has its memory, and no piece is in flight. Otherwise it pauses the body. */
+    public boolean tryBegin() {
+        boolean isReady = !memory.isWaiting() && upload.flush();
+        if (!isReady) {
+            pause();
+        }
+        return isReady;
     }
 
     /** Reads up to this many bytes, and returns their number. If that is less, the body pauses. */
@@ -78,7 +92,7 @@ public final class BodyUpload implements Upload.Owner {
             return false;
         }
         intake.upload = null;
-        intake.releaseLease();
+        memory.close();
         return true;
     }
 
@@ -93,17 +107,28 @@ public final class BodyUpload implements Upload.Owner {
         return pausedNanos != null && now - pausedNanos > timeoutNanos;
     }
 
+    /** Returns the answer to a body that {@link #isLate}. */
+    Problem ifLate() {
+        return memory.isWaiting() ? TransferLease.noMemory() : Refusals.deadlineExceeded();
+    }
+
     /** Returns the longest time for which the body has waited for a piece. */
     public long longestPauseNanos() {
         return longestPauseNanos;
     }
 
-    /** Gives the upload up. Its pieces keep the memory of the request until they have ended. */
+    /** Gives the upload up. Its pieces keep their memory until they have ended. */
     public void abandon() {
         intake.upload = null;
-        Tenant tenant = intake.leaseTenant();
-        long bytes = intake.takeLease();
-        upload.close(() -> connection.loop().network().memory().release(tenant, bytes));
+        if (memory.isWaiting()) {
+            memory.close();
+        }
+        upload.close(memory::close);
+    }
+
+    @Override
+    public boolean tryHold(long bytes) {
+        return memory.tryHold(bytes);
     }
 
     @Override
@@ -126,6 +151,11 @@ public final class BodyUpload implements Upload.Owner {
 
     @Override
     public void pieceEnded() {
+        memory.reduce(upload.memoryBytes());
+        resume();
+    }
+
+    private void resume() {
         if (pausedNanos != null) {
             longestPauseNanos = Math.max(longestPauseNanos, connection.loop().now() - pausedNanos);
             intake.resumeBody(pausedNanos);

@@ -153,7 +153,7 @@ final class ConnectionTimeouts {
                 if (late != null) {
                     intake.refuse(late);
                 } else if (intake.upload != null && intake.upload.isLate(now)) {
-                    intake.refuse(Refusals.deadlineExceeded());
+                    intake.refuse(intake.upload.ifLate());
                 }
             }
             case LINGER -> {

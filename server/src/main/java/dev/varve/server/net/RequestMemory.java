@@ -3,6 +3,8 @@ package dev.varve.server.net;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.Tenant;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 
 /**
  * The memory for requests and large answers. A quarter is reserved for small ones, because a large request holds memory
@@ -24,10 +26,16 @@ public final class RequestMemory {
 
     private final FairBudget small;
     private final FairBudget large;
+    private final FairBudget transfers;
     private final long shareBytes;
 
-    /** @param largestBytes the size of the largest request, which must always fit */
-    public RequestMemory(long capacityBytes, long largestBytes) {
+    /**
+     * @param largestBytes the size of the largest request, which must always fit
+     * @param allocator has the memory for uploads and downloads, which comes on top of the capacity
+     */
+    public RequestMemory(long capacityBytes, long largestBytes, Allocator allocator) {
+        long quarter = allocator.sureBytes(Purpose.TRANSFER) / 4;
+        transfers = new FairBudget(3 * quarter, quarter).chargeTo(allocator, Purpose.TRANSFER);
         // Makes room for a few small requests even if all limits are tiny.
         long bytes = Math.max(capacityBytes, 8L * SMALL_BYTES_MAX);
         small = budget(bytes / 4);
@@ -80,6 +88,11 @@ public final class RequestMemory {
         return large;
     }
 
+    /** The budget of uploads and downloads. See {@link TransferLease}. */
+    FairBudget transfers() {
+        return transfers;
+    }
+
     /** Releases bytes that were reserved in one step. */
     public void release(Tenant tenant, long bytes) {
         of(bytes).release(tenant, bytes);
@@ -87,7 +100,7 @@ public final class RequestMemory {
 
     /** The memory in use. */
     public long usedBytes() {
-        return small.used() + large.used();
+        return small.used() + large.used() + transfers.used();
     }
 
     /** The maximum memory in use. */
@@ -97,6 +110,6 @@ public final class RequestMemory {
 
     /** How many requests wait for memory. */
     public int waiting() {
-        return small.waiting() + large.waiting();
+        return small.waiting() + large.waiting() + transfers.waiting();
     }
 }

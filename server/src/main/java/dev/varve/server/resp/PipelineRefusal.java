@@ -52,8 +52,11 @@ final class PipelineRefusal {
         return unanswered == 0;
     }
 
-    /** Returns whether the client has all errors, and sends no more. */
+    /** Returns whether the client has all replies, and sends no more. A streamed reply may precede the errors. */
     boolean isOver(long now) {
-        return unanswered == 0 && connection.unsentBytes() == 0 && now - lastNanos > QUIET_NANOS;
+        return unanswered == 0
+                && connection.allAnswered()
+                && connection.unsentBytes() == 0
+                && now - lastNanos > QUIET_NANOS;
     }
 }

@@ -53,7 +53,7 @@ final class SetUpload {
         try {
             BodyUpload.Target target = target(arguments);
             if (target != null) {
-                connection.reader().withMemory(Upload.MEMORY_BYTES, () -> begin(target));
+                begin(target);
             }
             return target != null;
         } catch (CommandException | ServiceException e) {
@@ -91,13 +91,8 @@ final class SetUpload {
     }
 
     private void begin(BodyUpload.Target target) {
+        body = new BodyUpload(connection, connection.server().keys(), target, this::proceed);
         connection.reader().awaitBody();
-        try {
-            body = new BodyUpload(connection, connection.server().keys(), target, this::proceed);
-        } catch (ServiceException e) {
-            failure = e;
-            connection.reader().releaseLease();
-        }
     }
 
     int length() {

@@ -2,7 +2,9 @@ package dev.varve.server.resp;
 
 import dev.varve.commands.operations.Operation;
 import dev.varve.protocol.LongValue;
+import dev.varve.protocol.Problem;
 import dev.varve.redis.Slice;
+import dev.varve.server.net.TransferLease;
 import dev.varve.service.ReadTerms;
 import dev.varve.service.ServiceException;
 import dev.varve.service.routing.Download;
@@ -29,6 +31,7 @@ final class StreamedRead extends ReadPipeline {
 
     private final PipedCommand command;
     private final Slice slice;
+    private final TransferLease memory;
 
     private @Nullable Download download;
     private @Nullable LongValue chunks;
@@ -45,24 +48,34 @@ final class StreamedRead extends ReadPipeline {
     StreamedRead(RespConnection connection, List<PipedCommand> commands, long deadlineNanos) {
         super(connection, commands, deadlineNanos);
         this.command = commands.getFirst();
+        this.memory = new TransferLease(connection);
         Operation read = command.direct.operations().getFirst();
         this.slice = read instanceof Slice part ? part : new Slice(read.keys().getFirst(), 0, -1);
     }
 
     @Override
     void download(ServiceException tooLarge) {
+        connection.backlog().arrived(); // No whole reply will come.
+        connection.backlog().trim();
+        if (memory.tryHold(Download.MEMORY_BYTES)) {
+            open(tooLarge);
+        } else {
+            memory.await(Download.MEMORY_BYTES, () -> open(tooLarge));
+        }
+    }
+
+    private void open(ServiceException tooLarge) {
         ReadTerms terms = new ReadTerms(command.consistency, null, null, deadlineNanos);
-        withMemory(
-                Download.MEMORY_BYTES,
-                () -> connection.server().keys().download(command.caller, slice.key(), terms, this, begun -> {
-                    download = begun;
-                    begun.open(connection::later, found -> opened(found, tooLarge));
-                }));
+        connection.server().keys().download(command.caller, slice.key(), terms, this, begun -> {
+            download = begun;
+            begun.open(connection::later, found -> opened(found, tooLarge));
+        });
     }
 
     private void opened(Download.Found found, ServiceException tooLarge) {
         chunks = found.chunks();
         if (chunks != null) {
+            memory.reduce(Objects.requireNonNull(download).memoryBytes());
             lookedUp(1, 0);
             offset = slice.offset(chunks.length());
             end = offset + slice.size(chunks.length());
@@ -72,6 +85,7 @@ final class StreamedRead extends ReadPipeline {
         } else { // The key may have been replaced since the first read.
             plainRevision = found.keyRevision();
             Objects.requireNonNull(download).close();
+            memory.close();
             start();
         }
     }
@@ -119,7 +133,13 @@ final class StreamedRead extends ReadPipeline {
     }
 
     @Override
+    Problem ifLate() {
+        return memory.isWaiting() ? TransferLease.noMemory() : super.ifLate();
+    }
+
+    @Override
     void leave() {
+        memory.close();
         super.leave();
         if (download != null) {
             download.close();

@@ -13,7 +13,7 @@ class RequestBodyTest {
     private static final int ANNOUNCED_BYTES = 64 << 20;
 
     private static RequestBody body(long contentLength) {
-        return new RequestBody(contentLength, true, ANNOUNCED_BYTES, Limits::uselessBody, grown -> {});
+        return new RequestBody(contentLength, true, ANNOUNCED_BYTES, Limits::uselessBody);
     }
 
     /** All that these announce is more than any heap that tests run in. */

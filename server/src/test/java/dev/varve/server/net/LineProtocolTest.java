@@ -11,6 +11,7 @@ import dev.varve.server.Timeouts;
 import dev.varve.server.metrics.OperationKind;
 import dev.varve.server.metrics.Protocol;
 import dev.varve.server.traffic.RequestFacts;
+import dev.varve.storage.memory.Allocator;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
@@ -45,7 +46,7 @@ class LineProtocolTest {
     private final ManualTime time = new ManualTime();
     private final NetworkContext network = new NetworkContext(
             Timeouts.defaults().withRequest(Duration.ofSeconds(2)),
-            new RequestMemory(1 << 20, 1 << 10),
+            new RequestMemory(1 << 20, 1 << 10, Allocator.unlimited()),
             2,
             time::nanos,
             InstantSource.system());

@@ -222,6 +222,7 @@ final class LedPart {
     /** Stops reporting the part. */
     void end() {
         ledger.disown(range, nanos());
+        ledger.meter.forgetUploads(range);
     }
 
     // ---- For the jobs ----

@@ -21,8 +21,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Download implements AutoCloseable {
 
-    /** The memory to reserve: a piece, the page from which it is copied, and what the socket has not taken yet. */
-    public static final int MEMORY_BYTES = 768 << 10;
+    /** The memory to reserve: a piece, and the page from which it is copied. The server counts unsent bytes apart. */
+    public static final int MEMORY_BYTES = 512 << 10;
+
+    /** The memory for a snapshot on this node, which has no pages: a piece, and the chunks that are being read. */
+    private static final int LOCAL_MEMORY_BYTES = LongValue.PIECE_BYTES + (16 << 10);
 
     /**
      * The key in the snapshot. {@link dev.varve.service.ValueReader#value} describes the numbers.
@@ -54,6 +57,11 @@ public final class Download implements AutoCloseable {
     /** Returns the threads that may read the snapshot. */
     public ReadPool pool() {
         return Objects.requireNonNullElse(entries.pool(), localPool);
+    }
+
+    /** Returns the memory that the download needs once it is {@linkplain #open open}. */
+    public int memoryBytes() {
+        return pool().equals(localPool) ? LOCAL_MEMORY_BYTES : MEMORY_BYTES;
     }
 
     /** Looks the key up, as a {@link #step}. */

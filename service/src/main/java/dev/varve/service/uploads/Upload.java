@@ -30,14 +30,17 @@ public final class Upload {
     /** The pieces in flight, and the one that is being filled. */
     private static final int PIECES_MAX = 4;
 
-    /** The memory that the owner must reserve. */
-    public static final int MEMORY_BYTES = PIECES_MAX * UploadSizes.PIECE_BYTES;
+    /** The memory that the owner must keep reserved. It suffices for one piece at a time, and so for a slow client. */
+    public static final int MEMORY_BYTES = UploadSizes.PIECE_BYTES;
 
     /** The pause before a piece is sent again that the store had no room for. */
     private static final long RETRY_MILLIS = 50;
 
     /** The request that sends the string. It closes an upload of which no piece ends within its timeout. */
     public interface Owner {
+
+        /** Reserves memory until the upload has this many bytes. Returns false if they are not free. */
+        boolean tryHold(long bytes);
 
         /** Returns the deadline of a write that is submitted now. */
         long deadlineNanos();
@@ -105,9 +108,15 @@ public final class Upload {
         }
     }
 
+    /** Asks the quota for room for the whole value, before its first byte. That counts as a piece in flight. */
+    public void announce(int valueBytes) {
+        piecesInFlight++;
+        send(new UploadStep.PutChunks(key, generation, 0, List.of(), valueBytes));
+    }
+
     /** Takes as many bytes as there is room for. The rest must wait until a piece has ended. */
     public void take(ByteBuffer bytes) {
-        while (bytes.hasRemaining() && piecesInFlight < PIECES_MAX && failure == null) {
+        while (bytes.hasRemaining() && failure == null && hasRoom()) {
             int count = Math.min(bytes.remaining(), chunk.remaining());
             bytes.get(chunk.array(), chunk.position(), count);
             chunk.position(chunk.position() + count);
@@ -119,6 +128,16 @@ public final class Upload {
                 sendPiece();
             }
         }
+    }
+
+    private boolean hasRoom() {
+        return piecesInFlight < PIECES_MAX && owner.tryHold((piecesInFlight + 1L) * MEMORY_BYTES);
+    }
+
+    /** Returns the memory that the upload needs now. */
+    public long memoryBytes() {
+        boolean isFilling = chunk.position() > 0 || !piece.isEmpty();
+        return (long) Math.max(1, piecesInFlight + (isFilling ? 1 : 0)) * MEMORY_BYTES;
     }
 
     /** Sends the rest after the last byte. Returns whether all pieces have ended. May be called again. */

@@ -27,6 +27,11 @@ public record UploadSizes(int plainBytesMax, int chunkBytes, int pieceChunks) {
         return Math.min(PLAIN_BYTES_MAX, Math.min(limits.valueBytesMax(), limits.stringBytesMax()));
     }
 
+    /** Returns whether a value that could stay plain may be uploaded, since that raises no level. */
+    public static boolean allowsShort(int level) {
+        return level >= ClusterLevel.VERSION_0_5;
+    }
+
     /**
      * Returns the sizes for a key, or null if it is too long for rows.
      *
@@ -41,7 +46,7 @@ public record UploadSizes(int plainBytesMax, int chunkBytes, int pieceChunks) {
         int chunkBytes = Math.clamp(fittingBytes, 1, Thresholds.DEFAULTS.chunkBytes());
         int rowBytes = SizeLimits.CHANGE_BYTES + new Generation(key, 0).rowKey(ChunkedString.suffix(0)).length;
         int pieceChunks = Math.min(PIECE_BYTES / chunkBytes, writeBytes / (rowBytes + chunkBytes));
-        int plainBytes = level >= ClusterLevel.VERSION_0_5 ? alwaysPlainBytes(limits) : limits.valueBytesMax();
+        int plainBytes = allowsShort(level) ? alwaysPlainBytes(limits) : limits.valueBytesMax();
         return pieceChunks == 0 ? null : new UploadSizes(plainBytes, chunkBytes, pieceChunks);
     }
 }
