@@ -70,7 +70,7 @@ final class ImportEnd implements AutoCloseable {
             replicas.save();
         } catch (RefusedException e) {
             Loss loss = replicas.forgotten(e);
-            if (!allowed.contains(loss.kind()) && !allowed.contains(Loss.Kind.WRITES)) {
+            if (!allowed.contains(loss.kind())) {
                 throw new Failure(loss.refusal() + " Nothing was imported.", e);
             }
             move.console().say(Printable.line(loss.message()));

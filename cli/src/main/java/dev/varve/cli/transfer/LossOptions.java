@@ -24,10 +24,13 @@ final class LossOptions {
     @Spec(Spec.Target.MIXEE)
     private CommandSpec command = CommandSpec.create();
 
-    /** An address that names a database allows to leave out the others. */
+    /** An address that names a database allows to leave out the others. Writes include those to a lost replica. */
     Set<Loss.Kind> allowed() {
         Set<Loss.Kind> allowed = EnumSet.noneOf(Loss.Kind.class);
         allowed.addAll(kinds);
+        if (kinds.contains(Loss.Kind.WRITES)) {
+            allowed.add(Loss.Kind.REPLICAS);
+        }
         if (command.positionalParameters().getFirst().originalStringValues().stream()
                 .anyMatch(source -> source.matches(".*[^/]/[0-9]+"))) {
             allowed.add(Loss.Kind.DATABASES);
@@ -41,7 +44,7 @@ final class LossOptions {
         for (Loss loss : losses) {
             if (!allowed.contains(loss.kind())) {
                 console.say(Printable.line(loss.refusal()));
-            } else if (kinds.contains(loss.kind())) {
+            } else if (kinds.contains(loss.kind()) || loss.kind() != Loss.Kind.DATABASES) {
                 console.say(Printable.line(loss.message()));
             }
         }

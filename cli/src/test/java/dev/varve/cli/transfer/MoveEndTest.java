@@ -112,7 +112,28 @@ class MoveEndTest extends FollowFixture {
 
         moving.stop();
 
-        assertThat(moving.ends(ExitCode.FAILED)).contains("its address leads to the source", "--leave-out writes");
+        assertThat(moving.ends(ExitCode.FAILED)).contains("its address leads to the source", "--leave-out replicas");
+    }
+
+    @Test
+    void theWordForALostReplicaAcceptsNoWriter() throws Exception {
+        RedisAddress master = startRedis(NO_DELAY);
+        RedisAddress replica = startReplicaOf(master);
+        Import moving = new Import(as("", master)).following();
+        killRedis(replica);
+        awaitDeparture(replica, master);
+        moving.stop();
+        assertThat(moving.ends(ExitCode.FAILED)).contains("has lost 1 replica", "add --leave-out replicas.");
+
+        try (Writer writer = new Writer(master)) {
+            moving = new Import(as("", master), "--leave-out", "replicas").following();
+            moving.stop();
+            assertThat(moving.ends(ExitCode.FAILED)).contains("has taken writes", "name=billing");
+            writer.pause();
+            assertThat(new Import(as("", master), "--leave-out", "replicas").following().finish())
+                    .contains("has lost 1 replica", "The move is finished");
+        }
+        assertThat(call(varve(), "GET orders")).isEqualTo(call(master, "GET orders"));
     }
 
     @Test

@@ -312,7 +312,7 @@ class SuccessRuleTest extends RedisFixture {
         RedisAddress replica = startReplicaOf(prepare().masters.getFirst());
         String place = "127.0.0.1:" + replica.port();
         Run run = runWith(VALUE, () -> promote(replica));
-        fails(run, "has lost 1 replica.*--ask-replica " + place + ".*--leave-out writes");
+        fails(run, "has lost 1 replica.*--ask-replica " + place + ".*--leave-out replicas");
         fails(run(), "has lost 1 replica");
         fails(run("--ask-replica", place), place + " of .* was promoted, and has taken writes.*--leave-out writes");
         words.set(0, as("", replica));
@@ -334,7 +334,7 @@ class SuccessRuleTest extends RedisFixture {
             awaitDeparture(replica, masters.getFirst());
         });
         fails(run, named);
-        needsLeaveOut("writes", named);
+        needsLeaveOut("replicas", named);
         succeeds(run("--mirror", "--yes", "--replace-live-data")); // A success forgets the replica.
     }
 

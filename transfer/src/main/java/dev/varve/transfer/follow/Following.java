@@ -81,7 +81,13 @@ public final class Following {
             }
         }
         move.finish(watch.fingerprint(), () -> {
-            watch.newPromotions().forEach(loss -> move.missed(loss.message()));
+            for (Loss loss : watch.newPromotions()) {
+                if (move.leavesOut(loss.kind())) {
+                    move.allow(loss);
+                } else {
+                    move.missed(loss.message());
+                }
+            }
             String writes = watch.writes();
             if (writes != null) {
                 move.missed(writes);

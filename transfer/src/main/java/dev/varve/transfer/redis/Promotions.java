@@ -126,12 +126,14 @@ public final class Promotions {
     }
 
     /**
-     * Returns the losses for the former replicas that have taken writes as a master, or may have.
+     * Returns the losses for the former replicas that have taken writes as a master, or may have. A replica that
+     * cannot be asked is a loss of its own kind, so that a user who accepts it still learns of writers.
      *
      * @param say receives a warning for a promoted replica without writes
      */
     public synchronized List<Loss> find(RedisInfo master, Consumer<String> say) {
-        List<String> found = new ArrayList<>();
+        List<Loss> found = new ArrayList<>();
+        Consumer<String> doubt = message -> found.add(new Loss(Loss.Kind.REPLICAS, message));
         List<String> unasked = new ArrayList<>();
         List<String> present = listed(master);
         for (Replica replica : replicas.values()) {
@@ -140,7 +142,7 @@ public final class Promotions {
             }
             int number = replica.place.indexOf(NUMBER);
             if (number >= 0) {
-                found.add(replica.master + " has listed several replicas as " + replica.place.substring(0, number)
+                doubt.accept(replica.master + " has listed several replicas as " + replica.place.substring(0, number)
                         + ", and has lost one. If it was promoted, Varve lacks its writes.");
             } else {
                 allowed.stream()
@@ -152,37 +154,33 @@ public final class Promotions {
             }
         }
         if (!unasked.isEmpty()) {
-            found.add(master.address().place() + " has lost " + Wording.count(unasked.size(), "replica")
+            doubt.accept(master.address().place() + " has lost " + Wording.count(unasked.size(), "replica")
                     + ". To let import log in there with the password of the source, add --ask-replica "
                     + String.join(",", unasked) + ". A replica that was promoted may have writes that Varve lacks.");
         }
         if (replicas.size() > REPLICAS_MAX) {
-            found.add(master.address().place() + " has had more than " + REPLICAS_MAX
+            doubt.accept(master.address().place() + " has had more than " + REPLICAS_MAX
                     + " replicas, so import cannot tell whether one was promoted.");
         }
-        return found.stream()
-                .distinct()
-                .map(message -> new Loss(Loss.Kind.WRITES, message))
-                .toList();
+        return found.stream().distinct().toList();
     }
 
     private static void judge(
-            Replica replica, @Nullable RedisInfo info, RedisInfo master, Consumer<String> loss, Consumer<String> say) {
+            Replica replica, @Nullable RedisInfo info, RedisInfo master, Consumer<Loss> loss, Consumer<String> say) {
         String name = "The replica " + replica.place + " of " + replica.master;
         String remedy = " If programs use it, repeat the command with its address.";
+        String doubt = " If it was promoted, Varve lacks its writes.";
         boolean hasIdOfSource = info != null && history(info).equals(history(master));
         if (info == null) {
-            loss.accept(name + " has left, and does not answer or refuses this user. If it was promoted, Varve lacks"
-                    + " its writes.");
+            loss.accept(new Loss(Loss.Kind.REPLICAS, name + " has left, and does not answer or refuses this user." + doubt));
         } else if (info.isReplica() || (hasIdOfSource && (master.isReplica() || info.continues(replica.history)))) {
             // It is still a replica, or its promotion has made it the source or the master of the source.
         } else if (hasIdOfSource) {
-            loss.accept(name + " has left, and its address leads to the source. If it was promoted, Varve lacks its"
-                    + " writes.");
+            loss.accept(new Loss(Loss.Kind.REPLICAS, name + " has left, and its address leads to the source." + doubt));
         } else if (!info.continues(replica.history)) { // A restart or a freed backlog drops the former id.
-            loss.accept(name + " is a master now, and may have writes that Varve lacks." + remedy);
+            loss.accept(new Loss(Loss.Kind.WRITES, name + " is a master now, and may have writes that Varve lacks." + remedy));
         } else if (info.number("master_repl_offset") >= info.number("second_repl_offset")) {
-            loss.accept(name + " was promoted, and has taken writes that Varve lacks." + remedy);
+            loss.accept(new Loss(Loss.Kind.WRITES, name + " was promoted, and has taken writes that Varve lacks." + remedy));
         } else {
             say.accept(name + " was promoted. Varve will not get its writes.");
         }
