@@ -13,7 +13,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -60,6 +62,59 @@ class MoveEndTest extends FollowFixture {
                     .doesNotContain("Copied");
         }
         assertThat(call(varve(), "GET orders")).isEqualTo(call(redis, "GET orders"));
+    }
+
+    @Test
+    @Follows("Stop that program, and copy again with --restart ... To keep the data as they are, add --finish.")
+    void aMoveThatOthersHaveChangedInTheTargetDoesNotEnd() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        send(redis, "MSET a 1 b 2", "SET lease 3 EX 9000", "SELECT 3", "HSET h f 1", "SET s 1");
+        String source = as("", redis);
+        Map<List<String>, String> changes = Map.of(
+                List.of("FLUSHDB"), "3 keys in database 0, and its copy in Varve has 0 keys",
+                List.of("DEL lease"), "3 keys in database 0, and its copy in Varve has 2 keys",
+                List.of("SELECT 3", "MOVE h 4"), "2 keys in database 3, and its copy in Varve has 1 key",
+                List.of("SELECT 5", "SET early 1"), "0 keys in database 5, and its copy in Varve has 1 key");
+        for (List<String> commands : changes.keySet()) {
+            Import moving = new Import(source, "--all-databases", "--restart", "--leave-out", "writes").following();
+            send(varve(), commands.toArray(String[]::new));
+            moving.stop();
+            assertThat(moving.ends(ExitCode.FAILED))
+                    .contains(changes.get(commands), "is not finished")
+                    .doesNotContain("The move is finished");
+        }
+        Import repeated = new Import(source, "--all-databases").following();
+        repeated.stop();
+        assertThat(repeated.ends(ExitCode.FAILED)).contains("Another program has changed Varve");
+
+        new Import(source, "--all-databases", "--restart").following().finish();
+        run(ExitCode.OK, "import", source, "--all-databases", "--verify");
+    }
+
+    @Test
+    void aFlushDuringTheLastStepFailsEachRepetitionUntilTheUserDecides() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        send(redis, "MSET a 1 b 2");
+        try (Tripwire wire = new Tripwire(httpPort(), LAST_STEP, () -> send(varve(), "FLUSHDB"))) {
+            Import moving = new Import(as("", redis), "--url", wire.url()).following();
+            moving.stop();
+            assertThat(moving.ends(ExitCode.FAILED)).contains("has 0 keys", "--mirror --yes --replace-live-data");
+        }
+        assertThat(new Import(as("", redis)).ends(ExitCode.FAILED)).contains("Another program has changed Varve");
+        assertThat(new Import(as("", redis), "--finish").ends(ExitCode.OK)).contains("keeps the data that it has");
+    }
+
+    @Test
+    void keysThatExpireAtTheEndOfAMoveAreNoChangeOfTheTarget() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY, "hz 100");
+        Import moving = new Import(as("", redis)).following();
+        send(redis, "SET stays 1");
+        send(
+                redis,
+                IntStream.rangeClosed(1, 500)
+                        .mapToObj(i -> "SET k" + i + " v PX " + 10 * i)
+                        .toArray(String[]::new));
+        assertThat(moving.finish()).contains("The move is finished");
     }
 
     @Test
@@ -130,7 +185,9 @@ class MoveEndTest extends FollowFixture {
             moving.stop();
             assertThat(moving.ends(ExitCode.FAILED)).contains("has taken writes", "name=billing");
             writer.pause();
-            assertThat(new Import(as("", master), "--leave-out", "replicas").following().finish())
+            assertThat(new Import(as("", master), "--leave-out", "replicas")
+                            .following()
+                            .finish())
                     .contains("has lost 1 replica", "The move is finished");
         }
         assertThat(call(varve(), "GET orders")).isEqualTo(call(master, "GET orders"));

@@ -68,6 +68,7 @@ public final class Following {
             watch.requireAllDatabases();
             requireRest(watch);
             watch.requireNoPromotion();
+            requireUnchangedTarget(watch, false);
             if (!move.leavesOut(Loss.Kind.WRITES) || watch.writes() == null) {
                 watch.requireEqualStreams();
             } else {
@@ -92,9 +93,19 @@ public final class Following {
             if (writes != null) {
                 move.missed(writes);
             } else {
+                requireUnchangedTarget(watch, true);
                 watch.warnOfIdleWriters();
             }
         });
+    }
+
+    private static void requireUnchangedTarget(SourceWatch watch, boolean isLastStep) {
+        String change = watch.changeOfTarget(isLastStep);
+        if (change != null) {
+            throw new TransferException(change + " Stop that program, and copy again with --restart"
+                    + (isLastStep ? " --mirror --yes --replace-live-data" : "")
+                    + ". To keep the data as they are, add --finish.");
+        }
     }
 
     /** Before the last step, the move can still get the writes. */

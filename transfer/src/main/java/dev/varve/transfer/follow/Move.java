@@ -361,6 +361,11 @@ public final class Move {
         }
     }
 
+    /** Returns how many keys the target has for a database of the source. */
+    long count(int database) {
+        return scope.ranges(database).stream().mapToLong(target::count).sum();
+    }
+
     private long count(Slots slots) {
         if (slots.equals(Slots.ALL)) {
             return scope.ranges().stream().mapToLong(target::count).sum();

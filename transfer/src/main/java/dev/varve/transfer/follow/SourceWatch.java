@@ -16,6 +16,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -25,14 +26,17 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds what the source has and the move lacks: other databases, and writes after the order to switch. The watch must
- * {@link #begin} before the followers ask for their last offsets. Each write is then either applied or noticed. For one
- * thread.
+ * Finds what the source has and the move lacks: other databases, writes after the order to switch, and keys that others
+ * have deleted in the target. The watch must {@link #begin} before the followers ask for their last offsets. Each write
+ * is then either applied or noticed. For one thread.
  */
 final class SourceWatch {
 
     /** The source must take no write for so long before the last step, which cannot be undone. */
     private static final Duration REST = Duration.ofSeconds(2);
+
+    /** The least that a command needs to name a key. */
+    private static final int KEY_BYTES_MIN = 7;
 
     private interface Question<T> {
         T ask(RedisConnection redis, RedisAddress master) throws IOException;
@@ -116,6 +120,55 @@ final class SourceWatch {
                 && at != null
                 && at.isInStream()
                 && ask(slots, (redis, master) -> StreamTail.isOutside(move.scope(), at, redis, master));
+    }
+
+    /**
+     * Describes a database that has other numbers of keys on the two sides; null if there is none. Another program has
+     * then changed the target. The followers must have ended.
+     *
+     * <p>The source goes on to expire keys. So the number at the last offset lies between that at the beginning of the
+     * watch and the present one. Writers widen this range by as many keys as their commands can have named.
+     *
+     * @param mayExpire whether the last step has set the deadlines in the target
+     */
+    @Nullable
+    String changeOfTarget(boolean mayExpire) {
+        Map<Integer, Long> stored = new LinkedHashMap<>();
+        move.scope().databases().forEach(database -> stored.put(database, move.count(database)));
+        List<RedisInfo> before = new ArrayList<>();
+        List<RedisInfo> now = new ArrayList<>();
+        long margin = 0;
+        for (Slots slots : masters.slots()) {
+            WriteCounts first = Objects.requireNonNull(counts.get(slots));
+            WriteCounts last = ask(slots, WriteCounts::of);
+            if (!first.isKnown() || !last.isKnown()) {
+                return null;
+            } else if (last.hasWritesSince(first)) {
+                margin += Math.abs(offset(last) - offset(first)) / KEY_BYTES_MIN;
+            }
+            before.add(first.info());
+            now.add(last.info());
+        }
+        for (Map.Entry<Integer, Long> each : stored.entrySet()) {
+            int database = each.getKey();
+            long keys = each.getValue();
+            long first = before.stream().mapToLong(info -> info.keys(database)).sum();
+            long last = now.stream().mapToLong(info -> info.keys(database)).sum();
+            long lasting =
+                    now.stream().mapToLong(info -> info.lastingKeys(database)).sum();
+            // A repeated last step has no sample from its beginning, so it knows no upper bound.
+            if (keys < Math.min(first, mayExpire ? lasting : last) - margin
+                    || (!mayExpire && keys > Math.max(first, last) + margin)) {
+                return "Redis has " + Wording.count(last, "key") + " in database " + database
+                        + ", and its copy in Varve" + " has " + Wording.count(keys, "key")
+                        + ". Another program has changed Varve during the move.";
+            }
+        }
+        return null;
+    }
+
+    private static long offset(WriteCounts sample) {
+        return sample.info().number("master_repl_offset");
     }
 
     /** Refuses to end a move whose source has a promoted replica with writes of its own. */

@@ -172,15 +172,18 @@ public final class Promotions {
         String doubt = " If it was promoted, Varve lacks its writes.";
         boolean hasIdOfSource = info != null && history(info).equals(history(master));
         if (info == null) {
-            loss.accept(new Loss(Loss.Kind.REPLICAS, name + " has left, and does not answer or refuses this user." + doubt));
+            loss.accept(new Loss(
+                    Loss.Kind.REPLICAS, name + " has left, and does not answer or refuses this user." + doubt));
         } else if (info.isReplica() || (hasIdOfSource && (master.isReplica() || info.continues(replica.history)))) {
             // It is still a replica, or its promotion has made it the source or the master of the source.
         } else if (hasIdOfSource) {
             loss.accept(new Loss(Loss.Kind.REPLICAS, name + " has left, and its address leads to the source." + doubt));
         } else if (!info.continues(replica.history)) { // A restart or a freed backlog drops the former id.
-            loss.accept(new Loss(Loss.Kind.WRITES, name + " is a master now, and may have writes that Varve lacks." + remedy));
+            loss.accept(new Loss(
+                    Loss.Kind.WRITES, name + " is a master now, and may have writes that Varve lacks." + remedy));
         } else if (info.number("master_repl_offset") >= info.number("second_repl_offset")) {
-            loss.accept(new Loss(Loss.Kind.WRITES, name + " was promoted, and has taken writes that Varve lacks." + remedy));
+            loss.accept(new Loss(
+                    Loss.Kind.WRITES, name + " was promoted, and has taken writes that Varve lacks." + remedy));
         } else {
             say.accept(name + " was promoted. Varve will not get its writes.");
         }

@@ -22,6 +22,7 @@ public record RedisInfo(RedisAddress address, Map<String, String> fields) {
 
     private static final Pattern FIELD = Pattern.compile("(?m)^(\\w+):(.*)$");
     private static final Pattern DATABASE = Pattern.compile("db([0-9]+)=keys=([0-9]+)");
+    private static final Pattern EXPIRING = Pattern.compile("(?:expires|subexpiry|keys_with_volatile_items)=([0-9]+)");
     private static final Pattern EXPIRING_FIELDS = Pattern.compile("(?:subexpiry|keys_with_volatile_items)=([0-9]+)");
 
     /** Asks the server for its usual sections. */
@@ -149,6 +150,15 @@ public record RedisInfo(RedisAddress address, Map<String, String> fields) {
     public long keys(int database) {
         Matcher keys = DATABASE.matcher("db" + database + "=" + fields.get("db" + database));
         return keys.lookingAt() ? Long.parseLong(keys.group(2)) : 0;
+    }
+
+    /** Returns how many keys of a database stay at least, when all its keys and fields have passed their deadlines. */
+    public long lastingKeys(int database) {
+        return keys(database)
+                - EXPIRING.matcher(fields.getOrDefault("db" + database, ""))
+                        .results()
+                        .mapToLong(count -> Long.parseLong(count.group(1)))
+                        .sum();
     }
 
     /**
