@@ -602,7 +602,8 @@ final class WriteView extends LimitedView {
             throw new StoreException(
                     StoreException.Kind.TOO_LARGE,
                     "the key of a " + (type == KeyType.STRING ? "chunked " : "") + type.text() + " has " + key.length
-                            + " bytes, the limit is " + RowKeys.KEY_BYTES_MAX);
+                            + " bytes, the limit is " + RowKeys.KEY_BYTES_MAX
+                            + ". Only a string up to --max-value-bytes may have a longer key");
         } else if (type == KeyType.STRING) {
             require(Right.Kind.WRITE, key); // A reader must not raise the level.
             requireLevel(ClusterLevel.VERSION_0_5, "a string above --max-value-bytes");

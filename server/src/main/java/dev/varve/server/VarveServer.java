@@ -117,28 +117,47 @@ public final class VarveServer implements AutoCloseable {
      * @throws StartupException if the server cannot be started. Everything that was opened is then closed again
      */
     public static VarveServer start(ServerOptions options, Runnable onLive) {
-        return start(options, Environment.system(), onLive, new LevelLog(options.minLevel(), options.maxLevel())::look);
+        return start(options, onLive, false);
+    }
+
+    /**
+     * Like {@link #start(ServerOptions, Runnable)}.
+     *
+     * @param holdsLongKeys true if the limit for keys is a default that older members lack. A node of a cluster then
+     *     stores keys above 4 KiB only while no member is older than 0.6.0
+     */
+    public static VarveServer start(ServerOptions options, Runnable onLive, boolean holdsLongKeys) {
+        IntConsumer levels = new LevelLog(options.minLevel(), options.maxLevel())::look;
+        return start(options, Environment.system(), onLive, levels, holdsLongKeys);
     }
 
     /** Starts the server in the given environment, for tests. */
     static VarveServer start(ServerOptions options, Environment environment) {
-        return start(options, environment, () -> {}, new LevelLog(options.minLevel(), options.maxLevel())::look);
+        return start(options, environment, () -> {}, new LevelLog(options.minLevel(), options.maxLevel())::look, false);
     }
 
     /** Starts a server whose data are thrown away. It does not log their level, which is not that of the real data. */
     static VarveServer startScratch(ServerOptions options, Environment environment) {
-        return start(options, environment, () -> {}, level -> {});
+        return start(options, environment, () -> {}, level -> {}, false);
     }
 
-    private static VarveServer start(ServerOptions options, Environment given, Runnable onLive, IntConsumer levels) {
+    private static VarveServer start(
+            ServerOptions options, Environment given, Runnable onLive, IntConsumer levels, boolean holdsLongKeys) {
         Environment environment = given.with(allocator(options, given.heapBytes()));
         // A wrong address is reported before any file is read.
         var _ = StartupChecks.clientAddress(options, "--http", options.httpHost(), options.httpPort());
         CertificateWatch certificates = new CertificateWatch(options, environment.wallClock());
         Scripts redis = scripts(options, environment);
         Journal journal = new Journal(environment, options.data(), options.nodeId());
+        LongKeys longKeys =
+                holdsLongKeys && options.cluster() != null ? new LongKeys(environment.files(), options.data()) : null;
         NodeProfile profile = new NodeProfile(
-                options.maxLevel(), certificates::inUse, redis, journal.events(), options.valueLimits());
+                options.maxLevel(),
+                certificates::inUse,
+                redis,
+                journal.events(),
+                options.valueLimits(),
+                longKeys == null ? () -> null : longKeys::refusal);
         ClusterOptions cluster = StartupChecks.cluster(options, certificates.node(), profile);
         if (cluster != null && !options.electionTimeout().equals(ServerOptions.ELECTION_TIMEOUT_MIN)) {
             logger.info(
@@ -161,6 +180,9 @@ public final class VarveServer implements AutoCloseable {
                     host, ofStore, sharedReads, options.readThreads(), shardWaits, options.zone(), journal.events());
             served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting, shards);
             everySecond(ports.loops(), served, redis, options, levels);
+            if (longKeys != null) {
+                longKeys.follow(served, ports.loops(), reads);
+            }
             if (options.minLevel() > 0) {
                 new MinLevel(options.minLevel(), served, ports.loops()).raise();
             }

@@ -453,6 +453,7 @@ final class Verification implements AutoCloseable {
             FileName parsed = FileName.parse(name).orElse(null);
             boolean known = name.equals(FileName.LOCK)
                     || name.equals(FileName.ADMIN_SECRET)
+                    || name.equals(FileName.LONG_KEYS)
                     || name.equals(FileName.JOURNAL)
                     || name.equals(FileName.CLOCK)
                     || name.equals(FileName.INCOMING)

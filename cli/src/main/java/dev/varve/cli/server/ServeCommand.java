@@ -7,6 +7,7 @@ import dev.varve.cli.Failure;
 import dev.varve.cli.Paths;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
+import dev.varve.commands.operations.NodeLimits;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
@@ -266,10 +267,10 @@ public final class ServeCommand implements Callable<Integer> {
     @Option(
             names = "--max-key-bytes",
             paramLabel = "SIZE",
-            defaultValue = "4KiB",
             converter = Sizes.class,
-            description = "Largest key, up to 65,535 bytes. Default: ${DEFAULT-VALUE}.")
-    private long maxKey;
+            description = "Largest key of a plain string, up to 65,535 bytes. Default: 16KiB, or 4KiB while a member of"
+                    + " the cluster is older than 0.6.0.")
+    private @Nullable Long maxKey;
 
     @Option(
             names = "--max-value-bytes",
@@ -430,13 +431,12 @@ public final class ServeCommand implements Callable<Integer> {
      * for the other nodes for ever. The process then ends with the start unfinished, which the store survives like any
      * crash.
      */
-    private static @Nullable VarveServer start(
-            ServerOptions options, ServiceManager manager, CompletableFuture<Void> stop) {
+    private @Nullable VarveServer start(ServerOptions options, ServiceManager manager, CompletableFuture<Void> stop) {
         if (options.cluster() == null) {
-            return VarveServer.start(options, manager::live);
+            return VarveServer.start(options, manager::live, maxKey == null);
         }
         CompletableFuture<@Nullable VarveServer> started = CompletableFuture.supplyAsync(
-                () -> VarveServer.start(options, manager::live),
+                () -> VarveServer.start(options, manager::live, maxKey == null),
                 Thread.ofPlatform().name("varve-start")::start);
         var _ = stop.thenRun(() -> started.complete(null));
         try {
@@ -453,7 +453,10 @@ public final class ServeCommand implements Callable<Integer> {
     ServerOptions options() {
         try {
             StoreOptions store = StoreOptions.defaults()
-                    .withMaxKeyBytes(bytes("--max-key-bytes", maxKey, KEY_BYTES_BOUND))
+                    .withMaxKeyBytes(
+                            maxKey == null
+                                    ? NodeLimits.KEY_BYTES_DEFAULT
+                                    : bytes("--max-key-bytes", maxKey, KEY_BYTES_BOUND))
                     .withMaxBatchBytes(bytes("--max-batch-bytes", maxBatch, StoreOptions.VALUE_BYTES_BOUND))
                     .withCompression(compression)
                     .withLogRetentionBytes(logRetentionOfStore())

@@ -34,7 +34,7 @@ class CheckAdviceTest extends AdviceFixture {
         RedisAddress node = startRedis(NO_DELAY, "cluster-enabled yes", "cluster-port " + FreePort.find());
         send(node, "CLUSTER ADDSLOTSRANGE 0 16383");
         await(node, "CLUSTER INFO", "cluster_state:ok");
-        send(node, "SET " + "k".repeat(5000) + " 1", "HSET wide field " + "x".repeat(9_000_000));
+        send(node, "SET " + "k".repeat(17_000) + " 1", "HSET wide field " + "x".repeat(9_000_000));
         send(node, "CONFIG SET proto-max-bulk-len 1gb", "SETRANGE long 540000000 x");
         assertThat(check(as("", node))).contains("warning long-key", "warning large-value", "note cluster");
         assertThat(check(mock(withInfo("connected_clients:12000")))).contains("warning connections");
@@ -47,7 +47,7 @@ class CheckAdviceTest extends AdviceFixture {
         int resp = FreePort.find();
         awaitOutput(
                 launch("server --data ./larger --http 127.0.0.1:" + http + " --resp 127.0.0.1:" + resp
-                        + " --resp-cluster --max-key-bytes 8KiB --max-value-bytes 10MiB --max-string-bytes 520MiB"
+                        + " --resp-cluster --max-key-bytes 20KiB --max-value-bytes 10MiB --max-string-bytes 520MiB"
                         + " --max-connections 13000"),
                 "try ");
         shell.environment.put("VARVE_URL", "http://127.0.0.1:" + http);

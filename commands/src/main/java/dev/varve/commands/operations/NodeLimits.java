@@ -5,6 +5,9 @@ import dev.varve.storage.Store;
 /** The limits for values that all stores of a node share. At first they follow the store's options. Thread-safe. */
 public final class NodeLimits {
 
+    /** The default of {@code --max-key-bytes}. Only the key of a plain string may be that long. */
+    public static final int KEY_BYTES_DEFAULT = 16 << 10;
+
     private volatile ValueLimits own;
 
     private NodeLimits(ValueLimits ofStore) {

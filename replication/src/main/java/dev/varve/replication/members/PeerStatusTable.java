@@ -318,6 +318,19 @@ public final class PeerStatusTable {
         return gone;
     }
 
+    /** Returns the version that each member has last reported, or an empty text, by the name of its node. */
+    public Map<String, String> builds(RaftConfiguration members) {
+        Map<String, String> builds = new TreeMap<>();
+        Stream.concat(members.voters().stream(), members.learners().stream())
+                .map(MessageIds::node)
+                .forEach(node -> {
+                    PeerStatus status = status(node);
+                    boolean isOwn = node.equals(transport.identity().node());
+                    builds.put(node, isOwn ? ClusterView.BUILD : status == null ? "" : status.build());
+                });
+        return builds;
+    }
+
     /** Returns the address of the HTTP port of another node; empty if unknown. */
     public String http(String node) {
         PeerStatus status = status(node);

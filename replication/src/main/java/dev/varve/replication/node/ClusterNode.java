@@ -29,6 +29,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
@@ -357,6 +358,11 @@ public final class ClusterNode implements ServedStore {
     @Override
     public boolean isCatchingUp() {
         return replica.members().isCatchingUp(host::knowsLeader) || host.isCatchingUp();
+    }
+
+    @Override
+    public Map<String, String> memberVersions() {
+        return replica.members().versions();
     }
 
     @Override

@@ -1,5 +1,6 @@
 package dev.varve.server.http;
 
+import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.ProblemException;
 import dev.varve.server.net.BodyUpload;
 import dev.varve.service.ServiceException;
@@ -54,6 +55,11 @@ final class PutUpload {
         String awaited = server.awaited();
         if (awaited != null || request.sender() == null) {
             throw new ProblemException(Problems.notReady(awaited == null ? "the store was just opened" : awaited));
+        }
+        String refusal = UploadSizes.refusalOfKey(put.key(), length, limits);
+        if (refusal != null) {
+            throw new ProblemException(
+                    ErrorCode.VALUE_TOO_LARGE, "The value cannot be stored: " + refusal + ".", "Use a shorter key.");
         }
         UploadSizes sizes = UploadSizes.of(put.key(), limits, server.keys().levelDue());
         return sizes == null || length <= sizes.plainBytesMax() ? null : new PutUpload(connection, request, put, sizes);

@@ -5,6 +5,7 @@ import dev.varve.protocol.ErrorCode;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
 import dev.varve.server.net.Intake;
+import dev.varve.server.net.MemoryShare;
 import dev.varve.server.net.Refusals;
 import dev.varve.server.net.RequestMemory;
 import dev.varve.service.ServiceException;
@@ -29,6 +30,15 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     /** A body without a length that has to wait for memory asks for at least this much. */
     private static final int AWAITED_BYTES_MIN = 256 << 10;
 
+    /** A longer request head counts against the memory while it arrives. */
+    private static final int FREE_HEAD_BYTES = 16 << 10;
+
+    /** A longer request line is the last of its connection, since Netty keeps a buffer as large as the longest line. */
+    private static final int KEPT_LINE_BYTES_MAX = 40 << 10;
+
+    /** Such a line is in Netty's buffer, which has up to twice its size, in a string, and in the decoded keys. */
+    private static final int LINE_COPIES = 4;
+
     private static final byte[] NO_BYTES = new byte[0];
 
     /** A longer {@code Host} is not remembered, since an idle connection would keep it. */
@@ -37,6 +47,10 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     private final HttpConnection connection;
     private final ServerContext server;
     private final RequestDecoder decoder;
+    private final MemoryShare headMemory;
+
+    /** The memory of a request line beyond {@link #KEPT_LINE_BYTES_MAX}, or 0. */
+    private long lineBytes;
 
     // The request that is being read.
     private @Nullable Request request;
@@ -55,6 +69,7 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
         super(connection);
         this.connection = connection;
         this.server = connection.server();
+        this.headMemory = new MemoryShare(connection);
         this.decoder = new RequestDecoder(this, server.requestLineBytesMax(), server.headerBytesMax());
     }
 
@@ -106,6 +121,13 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
 
     @Override
     public void decoded() {
+        // If the next request may begin, the decoder holds only the incomplete beginning of its head.
+        int held = decoder.heldBytes();
+        if (held <= FREE_HEAD_BYTES || state() != State.HEAD || !connection.canBegin()) {
+            headMemory.reduce(lineBytes);
+        } else if (!headMemory.tryHold(held, true)) {
+            refuse(noMemoryForHead());
+        }
         if (connection.inputEnded()) {
             endWithInput();
         }
@@ -116,6 +138,10 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
                     case HEAD -> connection.canBegin() || decoder.heldBytes() < READ_AHEAD_BYTES;
                     case TURN, WORK -> decoder.heldBytes() < READ_AHEAD_BYTES;
                 });
+    }
+
+    private static Problem noMemoryForHead() {
+        return Refusals.overloaded("There is not enough memory for the long request line.");
     }
 
     /** Handles the end of the client's side of the connection: no more input will arrive. */
@@ -133,6 +159,8 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     @Override
     public void closed() {
         close();
+        lineBytes = 0;
+        headMemory.reduce(0);
     }
 
     // ---- Requests ----
@@ -154,6 +182,14 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
         } catch (ProblemException e) {
             refuse(e.problem());
             return;
+        }
+        if (decoded.uri().length() > KEPT_LINE_BYTES_MAX) {
+            connection.takeNoMore();
+            lineBytes = (long) LINE_COPIES * decoded.uri().length();
+            if (!headMemory.tryHold(lineBytes, false)) {
+                refuse(noMemoryForHead());
+                return;
+            }
         }
         if (!connection.encrypted() && !server.security().takesPlain()) {
             refuse(Problems.tlsRequired());

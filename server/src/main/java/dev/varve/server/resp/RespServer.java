@@ -193,7 +193,9 @@ final class RespServer extends PortContext {
             return "ERR " + what + " has " + sizeBytes + " bytes, but at most " + max
                     + " are allowed. The server's options --max-batch-bytes and --max-value-bytes set the limit. The"
                     + " default of the latter grows with --memory"
-                    + (limits().stringBytesMax() > max ? ". Only a SET outside a transaction may be larger" : "");
+                    + (limits().stringBytesMax() > max
+                            ? ". Only a SET outside a transaction may be larger, if its key has at most 4 KiB"
+                            : "");
         }
         return memoryBytes > shareBytes() ? "ERR " + exceedsShare(what, memoryBytes) : null;
     }
@@ -340,13 +342,6 @@ final class RespServer extends PortContext {
         return options.cluster() && known != null && known.isMaster();
     }
 
-    /** A node notices that it has caught up only when it is asked. Its first client must not be the first to ask. */
-    private void awaitCatchUp(ClusterAdmin admin) {
-        if (admin.isCatchingUp()) {
-            loops.later(() -> awaitCatchUp(admin), Sentinel.LOOK_MILLIS);
-        }
-    }
-
     /** Starts to follow the leader, and to answer the other nodes' questions about this port and its clients. */
     void join(Services services, String address) {
         Sentinel following = new Sentinel(
@@ -357,7 +352,6 @@ final class RespServer extends PortContext {
                         services.waits().channels().announce(SWITCH_MASTER, message.getBytes(StandardCharsets.UTF_8)));
         sentinel = following;
         loops.repeat(following::look, Sentinel.LOOK_MILLIS);
-        awaitCatchUp(services.admin());
         loops.repeat(() -> nodeCounts.sample(loops.network().now()), NodeCounts.SAMPLE_MILLIS);
         services.admin().questions().answer(Topic.CONNECTIONS, question -> Clients.answer(loops, question));
     }

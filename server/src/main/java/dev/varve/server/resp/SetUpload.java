@@ -77,6 +77,10 @@ final class SetUpload {
             throw new CommandException(Errors.LOADING + server.awaited());
         }
         byte[] key = arguments.key(1);
+        String refusal = UploadSizes.refusalOfKey(key, length, limits);
+        if (refusal != null) {
+            throw new CommandException("ERR " + refusal);
+        }
         UploadSizes sizes = UploadSizes.of(key, limits, server.keys().levelDue());
         if (sizes == null || length <= sizes.plainBytesMax()) {
             return null;

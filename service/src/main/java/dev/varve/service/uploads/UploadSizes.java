@@ -32,6 +32,16 @@ public record UploadSizes(int plainBytesMax, int chunkBytes, int pieceChunks) {
         return level >= ClusterLevel.VERSION_0_5;
     }
 
+    /** Returns why a string cannot be stored, if it would need chunks and its key is too long for them; or null. */
+    public static @Nullable String refusalOfKey(byte[] key, long length, SizeLimits limits) {
+        return key.length <= RowKeys.KEY_BYTES_MAX
+                        || key.length > limits.keyBytesMax()
+                        || length <= limits.valueBytesMax()
+                ? null
+                : "the key has " + key.length + " bytes, but the limit is " + RowKeys.KEY_BYTES_MAX
+                        + " for a string of more than " + limits.valueBytesMax() + " bytes (--max-value-bytes)";
+    }
+
     /**
      * Returns the sizes for a key, or null if it is too long for rows.
      *

@@ -8,6 +8,7 @@ import dev.varve.client.CollectionPart;
 import dev.varve.client.Keys;
 import dev.varve.commands.functions.Libraries;
 import dev.varve.commands.functions.Library;
+import dev.varve.commands.operations.NodeLimits;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.Finding.Severity;
@@ -36,7 +37,8 @@ import org.jspecify.annotations.Nullable;
 public final class DataCheck {
 
     private static final int NAMED_MAX = 5;
-    private static final int KEY_BYTES = StoreOptions.defaults().maxKeyBytes();
+    private static final int KEY_BYTES = NodeLimits.KEY_BYTES_DEFAULT;
+    private static final int KEY_BYTES_WITH_ROWS = StoreOptions.defaults().maxKeyBytes();
     private static final int VALUE_BYTES = StoreOptions.defaults().maxValueBytes();
 
     /** The most that {@code --max-key-bytes} takes. */
@@ -181,12 +183,11 @@ public final class DataCheck {
             return;
         }
         all.add(key);
-        if (key.key().length > KEY_BYTES) {
-            exceed(
-                    key.type().equals("string") && key.key().length <= KEY_BYTES_BOUND ? Limit.KEY : Limit.KEY_BOUND,
-                    key);
+        boolean isString = key.type().equals("string");
+        if (key.key().length > (isString ? KEY_BYTES : KEY_BYTES_WITH_ROWS)) {
+            exceed(isString && key.key().length <= KEY_BYTES_BOUND ? Limit.KEY : Limit.KEY_BOUND, key);
         }
-        if (key.type().equals("string") && key.key().length <= KEY_BYTES) { // Under a longer name it has no chunks.
+        if (isString && key.key().length <= KEY_BYTES_WITH_ROWS) { // Under a longer name it has no chunks.
             if (key.bytes() > ValueLimits.STRING_BYTES_DEFAULT) {
                 exceed(key.bytes() <= ValueLimits.STRING_BYTES_BOUND ? Limit.STRING : Limit.VALUE_BOUND, key);
             }
