@@ -68,6 +68,7 @@ public final class Following {
             watch.requireAllDatabases();
             requireRest(watch);
             watch.requireNoPromotion();
+            move.requireNoEviction();
             requireUnchangedTarget(watch, false);
             if (!move.leavesOut(Loss.Kind.WRITES) || watch.writes() == null) {
                 watch.requireEqualStreams();

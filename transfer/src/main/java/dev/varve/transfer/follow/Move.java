@@ -551,9 +551,14 @@ public final class Move {
      */
     synchronized void finish(long fingerprint, Runnable lastCheck) {
         if (reached.values().stream().noneMatch(at -> at.history().equals(Position.FINISHING))) {
-            Caches.in(scope, target).requireNoEviction();
+            requireNoEviction();
         }
         finish(reached, fingerprint, lastCheck);
+    }
+
+    /** Refuses to go on if a quota may have evicted keys of the move. */
+    void requireNoEviction() {
+        Caches.in(scope, target).requireNoEviction();
     }
 
     /** Sets the deadlines, and replaces the positions by the mark of a finished move. */
