@@ -56,6 +56,7 @@ class SizesTest {
     private static final boolean FULL = Boolean.getBoolean("varve.sizes.full");
 
     private static final int KEY_BYTES_MAX = 4 << 10;
+    private static final int STRING_KEY_BYTES_MAX = 16 << 10;
     private static final int BATCH_BYTES_MAX = 8 << 20;
     private static final int LARGE_VALUES = FULL ? 200 : 30;
     private static final int EXCESS = FULL ? 10 : 2;
@@ -266,7 +267,7 @@ class SizesTest {
         forRows(
                 row -> row.has("<") && !row.isRedis(),
                 (row, wire, what) -> exchange(wire, row, SHORT.withKey("k".repeat(15 << 20)), what));
-        for (int bytes : List.of(10 * KEY_BYTES_MAX, 70_000)) {
+        for (int bytes : List.of(STRING_KEY_BYTES_MAX, 10 * KEY_BYTES_MAX, 70_000)) {
             forRows(SizesTest::namesKeys, (row, wire, what) -> exchange(wire, row, withKeyOf(bytes), what));
         }
     }
@@ -397,7 +398,7 @@ class SizesTest {
         List<List<byte[]>> all = new ArrayList<>(List.of(Wire.command(List.of("MULTI"))));
         all.addAll(commands);
         if (row.need() == Need.WRITE || row.need() == Need.ALL_KEYS) {
-            all.add(Wire.command(List.of("SET", "k".repeat(KEY_BYTES_MAX + 1), "v")));
+            all.add(Wire.command(List.of("SET", "k".repeat(STRING_KEY_BYTES_MAX + 1), "v")));
         }
         all.add(Wire.command(List.of("EXEC")));
         exchange(wire, row, all, what + " in a transaction");
