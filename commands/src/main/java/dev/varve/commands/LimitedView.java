@@ -113,7 +113,13 @@ abstract class LimitedView implements KeyView {
         if (bytes > 0) {
             prior.spend(0, bytes);
             prior.hold(prior.readBytes + writtenBytes() + heldBytes);
+            prior.beforeArray(heldBytes); // The parts of a reply are joined at its end.
         }
+    }
+
+    @Override
+    public final void holdScratch(long bytes) {
+        prior.holdScratch(bytes);
     }
 
     @Override

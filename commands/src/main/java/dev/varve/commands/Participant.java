@@ -193,11 +193,7 @@ final class Participant {
         Tenant tenant = lock.holder.tenant();
         long more = lock.keyBytes - lock.chargedBytes;
         if (more > 0 && keyMemory.tryTake(tenant, more)) {
-            if (steps.memory().node().heap.mayKeep(keyMemory.held(tenant))) {
-                lock.chargedBytes = lock.keyBytes;
-            } else {
-                keyMemory.release(tenant, more);
-            }
+            lock.chargedBytes = lock.keyBytes;
         }
         return lock.chargedBytes == lock.keyBytes;
     }

@@ -478,6 +478,7 @@ final class PriorState extends RunMemory {
         if (found != null && found.isCold()) {
             needDisk(key);
             count(key, keeps);
+            beforeArray(keeps ? 0 : key.length);
             beforeDisk();
             found = keysWith(key).key(key.key, Integer.MAX_VALUE, false);
             afterDisk();

@@ -1,14 +1,18 @@
 package dev.varve.commands;
 
+import dev.varve.commands.operations.ChunkedString;
 import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.ValueLimitRow;
 import dev.varve.commands.operations.ValueLimits;
-import dev.varve.commands.sharing.HeapBudget;
+import dev.varve.commands.sharing.WorkRefusal;
 import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -47,8 +51,20 @@ abstract class RunMemory extends RunBudget {
     /** Whether the run has met a large value. It then shares the budget of large runs, but keeps its limits. */
     private boolean hasLargeValue;
 
-    /** A large run asks the {@link HeapBudget} again when it has grown beyond this size. */
-    private long checkedBytes;
+    /** What the run last asked for, for values and keys. */
+    private long valueBytes;
+
+    /** What the regions of the values that it has read take beyond their lengths. */
+    private long paddingBytes;
+
+    /** The largest array that exists only for a moment: a row that is read, or a reply that is joined. */
+    private long passingBytes;
+
+    /** See {@link KeyView#holdScratch}. */
+    private long scratchBytes;
+
+    /** The length of a chunked string that exceeds the limit for values, and is held whole. No limit counts it. */
+    long longStringBytes;
 
     /** Whether it may do so; null until that matters. */
     private @Nullable Boolean mayGrow;
@@ -77,9 +93,21 @@ abstract class RunMemory extends RunBudget {
     /** Counts bytes that the run reads and keeps. */
     void countRead(long bytes) {
         readBytes += bytes;
-        check("read", readBytes);
+        paddingBytes += Allocator.sizeOf(bytes) - bytes;
+        check("read", readBytes - longStringBytes);
         spend(0, bytes);
         hold(readBytes);
+    }
+
+    /** Refuses a command that would assemble a longer string than the node has memory for. */
+    void admitString(int length) {
+        if (spans()) {
+            ChunkedString.requireWithin(state.limits(), length);
+        } else if (length > state.limits().valueBytesMax()) {
+            ChunkedString.requireWhole(state.limits(), memory.node().allocator, length);
+            longStringBytes = Math.max(longStringBytes, length);
+            hasLargeValue = true;
+        }
     }
 
     /** Like {@link #countRead}, for a cache. Returns false if the run would then have used over half a batch. */
@@ -92,7 +120,8 @@ abstract class RunMemory extends RunBudget {
     }
 
     /** Refuses a command whose operations keep more than the largest value and a reply that has it, unless it grows. */
-    void checkKept(long bytes) {
+    void checkKept(long keptBytes) {
+        long bytes = keptBytes - 2 * longStringBytes;
         ValueLimits limits = state.limits();
         if (bytes > 2L * limits.writeBytesMax() && !grows()) {
             if (bytes > 2L * limits.usedBytesMax()) {
@@ -200,7 +229,7 @@ abstract class RunMemory extends RunBudget {
     /** Frees the memory beyond so many bytes. A command that has had to wait keeps it, or it might never end. */
     void holdLess(long bytes) {
         if (!memory.hasWaited(command)) {
-            memory.reduce(command, withKeys(bytes));
+            reduce(bytes);
         }
     }
 
@@ -210,16 +239,45 @@ abstract class RunMemory extends RunBudget {
         long all = withKeys(bytes);
         if (large && all > memory.runBytesMax()) {
             throw tooLarge(memory.runBytesMax());
-        } else if (!((large || hasLargeValue)
-                ? memory.tryHoldAll(share, Math.min(all, memory.runBytesMax()))
-                : memory.tryHold(share, all))) {
+        } else if (!memory.tryTakeTurn(share, all, large || hasLargeValue)) {
             throw stop(Wait.MEMORY);
-        } else if (large && all > checkedBytes) {
-            if (!memory.node().heap.mayKeep(all)) {
-                boolean canFit = PendingCommand.LOG_COPIES * command.command.sizeBytes() <= memory.runBytesMax();
-                throw abort(canFit ? HeapBudget.full() : tooLarge(memory.runBytesMax()));
-            }
-            checkedBytes = all + all / 16;
+        }
+        valueBytes = Math.max(valueBytes, all);
+        charge();
+    }
+
+    @Override
+    public void beforeArray(long bytes) {
+        if (bytes >= Allocator.LARGE_BYTES && bytes > passingBytes) {
+            passingBytes = bytes;
+            charge();
+        }
+    }
+
+    /** See {@link KeyView#holdScratch}. */
+    void holdScratch(long bytes) {
+        boolean grows = bytes > scratchBytes;
+        scratchBytes = bytes;
+        if (grows) {
+            charge();
+        }
+    }
+
+    /**
+     * Charges the allocator, or stops the run. The sum counts an array again for each role that it has, as a row, a
+     * reply and a change, and the request holds the arguments and the reply too. What is left of the largest command
+     * fits into the sure part, so only a script can need more.
+     */
+    private void charge() {
+        long arrays = valueBytes + paddingBytes + passingBytes;
+        if (arrays + scratchBytes < Allocator.LARGE_BYTES) {
+            return;
+        }
+        Allocator allocator = memory.node().allocator;
+        long bytes = Math.min(Allocator.sizeOf(arrays), allocator.sureBytes(Purpose.WORK)) + scratchBytes;
+        if (!memory.tryCharge(Objects.requireNonNull(command.valueShare), bytes)) {
+            StoreException refusal = WorkRefusal.failure(allocator, bytes, 2 * Allocator.sizeOf(command.sizeBytes));
+            throw refusal == null ? stop(Wait.MEMORY) : abort(refusal);
         }
     }
 
@@ -235,8 +293,14 @@ abstract class RunMemory extends RunBudget {
 
     /** Lets the command hold just so much memory for values, or stops the run. */
     void holdExactly(long bytes) {
-        memory.reduce(command, withKeys(bytes));
+        reduce(bytes);
         hold(bytes);
+    }
+
+    private void reduce(long bytes) {
+        valueBytes = Math.min(valueBytes, withKeys(bytes));
+        passingBytes = 0;
+        memory.reduce(command, withKeys(bytes), scratchBytes + Allocator.sizeOf(withKeys(bytes) + paddingBytes));
     }
 
     /** Stops a run that is outside a share of the read pool, so that large writes leave threads for other work. */

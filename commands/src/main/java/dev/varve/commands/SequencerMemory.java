@@ -3,8 +3,9 @@ package dev.varve.commands;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.ThreadShare;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -37,7 +38,7 @@ public final class SequencerMemory {
     private static final int LARGE_RUNS = 2;
 
     final SequencerLimits limits;
-    final HeapBudget heap;
+    final Allocator allocator;
     final ThreadShare largeRuns = new ThreadShare(LARGE_RUNS);
     final FairBudget commands;
     final FairBudget bytes;
@@ -107,12 +108,9 @@ public final class SequencerMemory {
         this.large =
                 new FairBudget(Math.clamp(spareBytes / LARGE_DIVISOR, largeValueBytes, ValueMemory.LARGE_BYTES_MAX), 0);
         this.lockMemory = LockMemory.ofHeap(state.heapBytes());
-        this.homeKeys = keyBudget(lockMemory.bytesMax());
-        this.lockedKeys = keyBudget(lockMemory.bytesMax());
-        this.heap = state.heap();
-        List<FairBudget> all = List.of(values, large, homeKeys, lockedKeys);
-        all.forEach(budget -> heap.count(budget, budget::used));
-        heap.count(bytes, () -> 2 * bytes.used()); // A command is also held encoded.
+        this.allocator = state.allocator();
+        this.homeKeys = keyBudget(lockMemory.bytesMax()).chargeTo(allocator, Purpose.WORK);
+        this.lockedKeys = keyBudget(lockMemory.bytesMax()).chargeTo(allocator, Purpose.WORK);
     }
 
     /** The largest command fits beside some small ones. */

@@ -7,7 +7,6 @@ import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.shards.LockSet;
 import dev.varve.commands.shards.Setback;
 import dev.varve.commands.shards.ShardRequest;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import java.util.List;
@@ -220,12 +219,7 @@ final class SpanningWrite implements Role {
             steps.refuse(pending, limit.tooLarge());
             return false;
         } else if (keyMemory.tryHold(bytes)) {
-            SequencerMemory node = steps.memory().node();
-            boolean mayKeep = node.heap.mayKeep(node.homeKeys.held(pending.tenant()));
-            if (!mayKeep) {
-                steps.refuse(pending, HeapBudget.full());
-            }
-            return mayKeep;
+            return true;
         }
         leaveHome();
         pending.waitsFor(WaitObserver.Wait.MEMORY);

@@ -6,7 +6,6 @@ import dev.varve.commands.events.EventSetting;
 import dev.varve.commands.operations.Times;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.quotas.QuotaMeters;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.users.Right;
 import dev.varve.storage.EarlyKeys;
 import dev.varve.storage.Entry;
@@ -17,6 +16,7 @@ import dev.varve.storage.Stored;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.DeadlineIndex;
 import dev.varve.storage.io.Witness;
+import dev.varve.storage.memory.Allocator;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
@@ -123,9 +123,10 @@ public interface StateReader {
         return false;
     }
 
-    /** Returns the limit for all budgets of the node together. */
-    default HeapBudget heap() {
-        return new HeapBudget(Long.MAX_VALUE);
+    /** Returns the allocator of the node. */
+    @SuppressWarnings("exports") // Only modules that may use the allocator call it.
+    default Allocator allocator() {
+        return Allocator.unlimited();
     }
 
     /** Returns the memory budget of the store, of which the commands in flight may take a part. */

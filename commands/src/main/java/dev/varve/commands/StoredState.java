@@ -7,7 +7,6 @@ import dev.varve.commands.operations.NodeLimits;
 import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.quotas.NodeQuotas;
 import dev.varve.commands.quotas.QuotaMeters;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.users.ReadableRanges;
 import dev.varve.commands.users.Right;
 import dev.varve.commands.users.User;
@@ -25,6 +24,7 @@ import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.io.Witness;
+import dev.varve.storage.memory.Allocator;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.atomic.DoubleAdder;
@@ -50,7 +50,6 @@ public final class StoredState implements StateReader {
     private final OverdueKeys overdue;
     private final StoredCounts counts;
     private final NodeQuotas quotas;
-    private final HeapBudget heap;
 
     /** @param users the users of the store */
     public StoredState(Store store, Users users, OverdueKeys overdue) {
@@ -80,7 +79,6 @@ public final class StoredState implements StateReader {
         this.overdue = overdue;
         this.counts = new StoredCounts(store);
         this.quotas = NodeQuotas.of(state);
-        this.heap = HeapBudget.of(store);
     }
 
     @Override
@@ -168,8 +166,9 @@ public final class StoredState implements StateReader {
     }
 
     @Override
-    public HeapBudget heap() {
-        return heap;
+    @SuppressWarnings("exports") // Only modules that may use the allocator call it.
+    public Allocator allocator() {
+        return state.environment().allocator();
     }
 
     @Override

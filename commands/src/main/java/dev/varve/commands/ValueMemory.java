@@ -3,6 +3,9 @@ package dev.varve.commands;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.util.LinkedHashSet;
 import java.util.Objects;
 import java.util.SequencedSet;
@@ -21,6 +24,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A spanning write may hold the whole budget in its home, and the same node may lead its participants. So these may
  * overdraw the budget by the copies of one write's slices, unless a command waits for memory.
+ *
+ * <p>The budgets decide whose turn it is. A command that needs a large amount also has an account of the node's
+ * allocator. If that refuses, the command drops its values too, and waits for its turn and then for the exact amount.
  *
  * <p>Each sequencer has one such object. The budgets and the lock are those of the node's {@link SequencerMemory}.
  * Thread-safe.
@@ -90,6 +96,12 @@ final class ValueMemory {
         /** What the command last asked for in vain. */
         private long lackedBytes;
 
+        /** Null until the command needs a large amount. */
+        private volatile @Nullable Account account;
+
+        /** What the account must hold before the command runs again. */
+        private long neededBytes;
+
         private boolean waits;
 
         /** The command's latest wait; null if it has never waited. */
@@ -117,9 +129,54 @@ final class ValueMemory {
         return Math.max(commandBytesMax, large.capacity());
     }
 
-    /** Lets a command hold at least so many bytes. Returns false if it has to wait for them. */
-    boolean tryHold(Share share, long wanted) {
-        return tryHoldAll(share, Math.min(wanted, commandBytesMax));
+    /**
+     * Lets a participant hold at least so many bytes. Returns false if there are none. The bytes have arrived already,
+     * and the home may hold all that the allocator has, so only the budget can refuse them.
+     */
+    boolean tryHold(Share share, long bytes) {
+        boolean holds = tryTakeTurn(share, bytes, false);
+        if (holds) {
+            adopt(share, bytes);
+        }
+        return holds;
+    }
+
+    private void adopt(Share share, long bytes) {
+        if (bytes >= Allocator.LARGE_BYTES) {
+            synchronized (node) {
+                Account account = account(share);
+                account.settle(Math.max(bytes, account.heldBytes()));
+            }
+        }
+    }
+
+    /** Lets a command's account hold at least so many bytes. Returns false if the allocator refuses them. */
+    boolean tryCharge(Share share, long bytes) {
+        Account open = share.account;
+        if (bytes < Allocator.LARGE_BYTES || (open != null && bytes <= open.heldBytes())) {
+            return true;
+        }
+        synchronized (node) {
+            if (account(share).tryHold(bytes)) {
+                return true;
+            }
+            share.neededBytes = bytes;
+            share.lackedBytes = share.bytes;
+            return false;
+        }
+    }
+
+    @GuardedBy("node")
+    private Account account(Share share) {
+        Account account = share.account;
+        if (account == null) {
+            account = node.allocator.open(Purpose.WORK);
+            share.account = account;
+        }
+        if (share.ended) {
+            account.close();
+        }
+        return account;
     }
 
     /** Counts memory that a command has already, whether it fits or not. Its share must be empty. */
@@ -127,11 +184,17 @@ final class ValueMemory {
         synchronized (node) {
             share.bytes = Math.min(bytes, commandBytesMax);
             budget.charge(share.tenant, share.bytes);
+            adopt(share, bytes);
         }
     }
 
-    /** Like {@link #tryHold}, but counts all the bytes. They are at most {@link #runBytesMax}. */
-    boolean tryHoldAll(Share share, long bytes) {
+    /**
+     * Takes the tenant's turn for so many bytes. Returns false if the command has to wait for it.
+     *
+     * @param mayBeLarge whether the command may use the budget of large runs
+     */
+    boolean tryTakeTurn(Share share, long wanted, boolean mayBeLarge) {
+        long bytes = Math.min(wanted, mayBeLarge ? runBytesMax() : commandBytesMax);
         if (bytes <= FREE_BYTES) {
             return true;
         }
@@ -170,17 +233,26 @@ final class ValueMemory {
 
     /** Frees what a command holds beyond so many bytes. */
     void reduce(PendingCommand command, long bytes) {
+        reduce(command, bytes, bytes);
+    }
+
+    /** Like {@link #reduce}, with another amount for the command's account. */
+    void reduce(PendingCommand command, long turnBytes, long chargedBytes) {
         Share share = command.valueShare;
-        if (share != null && share.bytes > bytes) {
+        Account account = share == null ? null : share.account;
+        if (share != null && (share.bytes > turnBytes || (account != null && account.heldBytes() > chargedBytes))) {
             synchronized (node) {
-                shrink(share, bytes);
+                shrinkAccount(share, chargedBytes);
+                shrink(share, turnBytes);
             }
         }
     }
 
     /** Returns whether a command holds any of the memory. */
     static boolean isHeldBy(PendingCommand command) {
-        return command.valueShare != null && command.valueShare.bytes > 0;
+        Share share = command.valueShare;
+        Account account = share == null ? null : share.account;
+        return share != null && (share.bytes > 0 || (account != null && account.heldBytes() > 0));
     }
 
     /** Returns whether a command has had to wait for memory. */
@@ -194,6 +266,7 @@ final class ValueMemory {
     void await(PendingCommand command) {
         synchronized (node) {
             Share share = Objects.requireNonNull(command.valueShare);
+            shrinkAccount(share, 0);
             shrink(share, 0);
             share.isLarge = share.lackedBytes > commandBytesMax;
             long ordinaryBytes = share.waiter == null
@@ -209,10 +282,30 @@ final class ValueMemory {
         synchronized (node) {
             share.bytes = bytes;
             share.waits = false;
-            granted.add(command);
-            hasGranted = true;
-            node.wakeLater(wake);
+            if (share.neededBytes == 0 || account(share).tryHold(share.neededBytes)) {
+                addGranted(command);
+                node.wakeLater(wake);
+            } else {
+                account(share).await(share.neededBytes, () -> grantAccount(command, share));
+            }
         }
+    }
+
+    /** Runs on the allocator's thread, which holds no lock. */
+    private void grantAccount(PendingCommand command, Share share) {
+        synchronized (node) {
+            if (share.ended) {
+                return;
+            }
+            addGranted(command);
+        }
+        wake.run();
+    }
+
+    @GuardedBy("node")
+    private void addGranted(PendingCommand command) {
+        granted.add(command);
+        hasGranted = true;
     }
 
     /** Returns a command that has got the memory for which it waited, or null. */
@@ -236,6 +329,10 @@ final class ValueMemory {
                 share.ended = true;
                 if (share.waiter != null && !(share.waits && budgetOf(share).cancel(share.waiter))) {
                     granted.remove(command);
+                }
+                Account account = share.account;
+                if (account != null) {
+                    account.close();
                 }
                 shrink(share, 0);
             }
@@ -302,6 +399,14 @@ final class ValueMemory {
 
     long usedBytes() {
         return budget.used() + large.used() + node.keyBytes();
+    }
+
+    @GuardedBy("node")
+    private void shrinkAccount(Share share, long bytes) {
+        Account account = share.account;
+        if (account != null && account.heldBytes() > bytes) {
+            account.settle(bytes);
+        }
     }
 
     @GuardedBy("node")

@@ -228,7 +228,7 @@ final class WriteView extends LimitedView {
         byte[] assemble() {
             if (assembled == null) {
                 ChunkedString string = new ChunkedString(rows);
-                ChunkedString.requireWithin(limits(), string.length());
+                prior.admitString(string.length());
                 prior.countRead(string.length() - assembledBytes);
                 prior.spend(0, assembledBytes); // Zeros take time too, though they have no rows.
                 assembledBytes = string.length();

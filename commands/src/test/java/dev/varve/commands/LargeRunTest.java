@@ -7,7 +7,6 @@ import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.KeyType;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Result;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.commands.users.Users;
 import dev.varve.storage.Durability;
@@ -21,15 +20,21 @@ import dev.varve.storage.WriteCallback;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -57,6 +62,11 @@ final class LargeRunTest implements Proposer {
     private final List<Integer> levels = new CopyOnWriteArrayList<>();
     private volatile Runnable beforeCommit = () -> {};
     private volatile @Nullable StoreException levelRefusal;
+
+    private final BlockingQueue<Runnable> wakeUps = new LinkedBlockingQueue<>();
+
+    /** Its sure part for work is 40 MiB, and that of all clients 72. */
+    private final Allocator allocator = new Allocator(96 << 20, 0, wakeUps::add);
 
     private Store store;
     private WriteSequencer sequencer;
@@ -88,7 +98,8 @@ final class LargeRunTest implements Proposer {
         store = Store.open(
                 directory,
                 StoreOptions.defaults().withMaxValueBytes(BATCH_BYTES).withMaxBatchBytes(BATCH_BYTES),
-                new Environment(system.files(), system.ticker(), system.wallClock(), system.random(), heapBytes));
+                new Environment(system.files(), system.ticker(), system.wallClock(), system.random(), heapBytes)
+                        .with(allocator));
         StateReader state =
                 new StoredState(store, new Users(store.state(), () -> 0, Runnable::run), OverdueKeys.ofMember(store));
         sequencer = new WriteSequencer(state, this, pool, SequencerLimits.defaults());
@@ -150,19 +161,33 @@ final class LargeRunTest implements Proposer {
     }
 
     @Test
-    void aLargeScriptIsRefusedWhileOtherBudgetsFillTheHeap() {
-        HeapBudget heap = HeapBudget.of(store);
-        heap.count(this, () -> 3L * RUN_BYTES);
+    void aLargeScriptWaitsWhileOtherWorkFillsTheHeap() throws InterruptedException {
+        Account other = allocator.open(Purpose.WORK);
+        other.charge(allocator.clientBytes());
 
         assertThat(script(view -> deleteJobs(view, 0, 1)).join()).isInstanceOf(Outcome.Committed.class);
-        assertThat(script(view -> deleteJobs(view, 1, KEYS)).join())
-                .isInstanceOfSatisfying(
-                        Outcome.Failed.class,
-                        failed -> assertThat(failed.failure()).hasMessageContaining("than the node has free"));
+        CompletableFuture<Outcome> large = script(view -> deleteJobs(view, 1, KEYS));
+        while (allocator.waiting() == 0 && !large.isDone()) {
+            LockSupport.parkNanos(1_000_000);
+        }
+        assertThat(large).isNotDone();
         assertThat(store.get(job(1))).isNotNull();
 
-        heap.forget(this);
-        assertThat(script(view -> deleteJobs(view, 1, KEYS)).join()).isInstanceOf(Outcome.Committed.class);
+        other.close();
+        wakeUps.take().run();
+        assertThat(large.join()).isInstanceOf(Outcome.Committed.class);
+    }
+
+    @Test
+    void aScriptBeyondTheSurePartFailsAtOnceAndLearnsWhetherItCanEverRun() {
+        Consumer<KeyView> fits = view -> view.holdScratch(60 << 20);
+        try (Account request = allocator.open(Purpose.REQUEST)) {
+            request.charge(20 << 20);
+            assertThat(((Outcome.Failed) script(fits).join()).failure().kind())
+                    .isEqualTo(StoreException.Kind.OVERLOADED);
+        }
+        assertThat(script(fits).join()).isInstanceOf(Outcome.Committed.class);
+        assertThat(refusal(script(view -> view.holdScratch(73 << 20)))).contains("--memory");
     }
 
     private CompletableFuture<Outcome> put(byte[]... keys) {

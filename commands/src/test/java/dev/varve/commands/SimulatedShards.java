@@ -9,7 +9,6 @@ import dev.varve.commands.shards.ShardCalls;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.WrongShard;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
@@ -17,6 +16,7 @@ import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.memory.Allocator;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.nio.file.Path;
 import java.time.InstantSource;
@@ -112,7 +112,7 @@ final class SimulatedShards {
     /** The heap of the nodes. A sequencer derives its budgets from it when its shard is split off. */
     long heapBytes = Long.MAX_VALUE;
 
-    HeapBudget heap = new HeapBudget(Long.MAX_VALUE);
+    Allocator allocator = Allocator.unlimited();
 
     /** The level that all shards report. Runs raise it, up to the limit. */
     int level;

@@ -10,7 +10,6 @@ import dev.varve.commands.shards.PreparedKeys;
 import dev.varve.commands.shards.PreparedRow;
 import dev.varve.commands.shards.RecentWrites;
 import dev.varve.commands.shards.Slice;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.users.Right;
 import dev.varve.storage.Entry;
 import dev.varve.storage.KeyRange;
@@ -24,6 +23,7 @@ import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.memory.Allocator;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -184,8 +184,8 @@ final class SimulatedStore implements StateReader, StoredKeys {
     }
 
     @Override
-    public HeapBudget heap() {
-        return cluster.heap;
+    public Allocator allocator() {
+        return cluster.allocator;
     }
 
     @Override

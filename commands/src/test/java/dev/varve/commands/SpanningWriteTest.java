@@ -17,7 +17,6 @@ import dev.varve.commands.shards.RemoteKeys;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.WrongShard;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
@@ -25,13 +24,18 @@ import dev.varve.storage.StoreOptions;
 import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -315,11 +319,13 @@ class SpanningWriteTest {
         assertThat(List.of(keys(1).size(), keys(2).size(), keys(3).size())).containsExactly(1, 1, 2);
     }
 
+    private final Queue<Runnable> wakeUps = new ArrayDeque<>();
+
     /** Starts a cluster whose shards lie on one node with this heap. */
     private void onOneNode(long heapBytes) {
         cluster = new SimulatedShards(1, null);
         cluster.heapBytes = heapBytes;
-        cluster.heap = new HeapBudget(heapBytes);
+        cluster.allocator = new Allocator(heapBytes, 0, wakeUps::add);
         cluster.memory = new SequencerMemory(leader(0).store, SequencerLimits.defaults());
         cluster.splitAt("h", "p");
     }
@@ -400,19 +406,22 @@ class SpanningWriteTest {
     }
 
     @Test
-    void manyKeysAreRefusedWhileOtherBudgetsFillTheHeap() {
+    void manyKeysWaitWhileOtherWorkFillsTheHeap() {
         onOneNode(SMALL_HEAP);
-        cluster.heap.count(this, () -> SMALL_HEAP);
+        Account other = cluster.allocator.open(Purpose.WORK);
+        other.charge(cluster.allocator.clientBytes());
         Command large = putIfAbsent("a", manyKeys("q", KEYS_MAX - 10));
 
-        assertThat(failure(await(send(large)))).hasMessageContaining("than the node has free");
-        assertThat(await(send(putIfAbsent("b", manyKeys("q", 10)))).committed).isPositive();
+        var waiting = send(large);
+        assertThat(await(send(putIfAbsent("b", manyKeys("r", 10)))).committed).isPositive();
+        assertThat(cluster.allocator.waiting()).isOne();
 
         // The home has room now, but not the participant beside it.
-        cluster.heap.count(this, () -> SMALL_HEAP / 4 * 3 - (6 << 20));
-        assertThat(failure(await(send(large)))).hasMessageContaining("lacks memory");
+        other.release(6 << 20);
+        wakeUps.remove().run();
+        assertThat(failure(await(waiting))).hasMessageContaining("lacks memory");
 
-        cluster.heap.forget(this);
+        other.close();
         assertThat(await(send(large)).committed).isPositive();
     }
 

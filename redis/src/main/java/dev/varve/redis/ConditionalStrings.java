@@ -13,6 +13,7 @@ import dev.varve.commands.operations.Operation.Set.Only;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.StoredValue;
 import dev.varve.storage.format.ClusterLevel;
+import java.util.Arrays;
 import java.util.List;
 import java.util.stream.IntStream;
 
@@ -97,8 +98,12 @@ final class ConditionalStrings {
     }
 
     private static void delifeq(Call call, ReplyWriter out) {
-        StringValue value = StringValue.read(call, 1);
-        deleteIf(value.exists() && ValueCondition.IFEQ.holds(call.view(), value.bytes(), call.bytes(2)), call, out);
+        byte[] expected = call.bytes(2);
+        StoredValue value = call.view().get(call.key(1), expected.length); // A longer string need not be read.
+        if (value != null && !value.isString()) {
+            throw CommandException.wrongType();
+        }
+        deleteIf(value != null && value.hasBytes() && Arrays.equals(value.bytes(), expected), call, out);
     }
 
     private static void deleteIf(boolean holds, Call call, ReplyWriter out) {

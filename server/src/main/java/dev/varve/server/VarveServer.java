@@ -1,7 +1,6 @@
 package dev.varve.server;
 
 import dev.varve.commands.operations.ValueLimits;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.commands.users.Right;
 import dev.varve.redis.RedisNode;
@@ -179,7 +178,7 @@ public final class VarveServer implements AutoCloseable {
             Consumer<ShardHost> shards = host -> Shards.install(
                     host, ofStore, sharedReads, options.readThreads(), shardWaits, options.zone(), journal.events());
             served = open(options, cluster, profile, ofStore, sharedReads, http::awaiting, shards);
-            everySecond(ports.loops(), served, redis, options, levels);
+            everySecond(ports.loops(), served, options, levels);
             if (longKeys != null) {
                 longKeys.follow(served, ports.loops(), reads);
             }
@@ -237,12 +236,8 @@ public final class VarveServer implements AutoCloseable {
     }
 
     /** Does the small periodic tasks now, and then until the ports are closed. */
-    private static void everySecond(
-            EventLoops loops, ServedStore served, Scripts scripts, ServerOptions options, IntConsumer levels) {
+    private static void everySecond(EventLoops loops, ServedStore served, ServerOptions options, IntConsumer levels) {
         try {
-            HeapBudget heap = HeapBudget.of(served.replica().store()); // It ends with the last store of the node.
-            loops.network().memory().shareHeap(heap);
-            scripts.shareHeap(heap);
             loops.network().setReads(options.readsAt(served.replica().level()));
             served.users().known().uses().sweep();
             if (served.replica().store().revision() > 0) { // A new store gets its level with its first write.
@@ -251,7 +246,7 @@ public final class VarveServer implements AutoCloseable {
         } catch (StoreException e) {
             logger.debug("The store is being replaced", e);
         }
-        loops.later(() -> everySecond(loops, served, scripts, options, levels), TimeUnit.SECONDS.toMillis(1));
+        loops.later(() -> everySecond(loops, served, options, levels), TimeUnit.SECONDS.toMillis(1));
     }
 
     /** The address of the HTTP port. */

@@ -38,6 +38,7 @@ abstract class SharedServer {
     @AfterEach
     void disconnect() throws IOException {
         client.close();
+        Accounts.awaitEmpty(server);
     }
 
     static void assertProblem(Answer answer, int status, String code) {

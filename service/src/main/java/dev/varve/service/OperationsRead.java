@@ -11,6 +11,7 @@ import dev.varve.storage.StoredKeys;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /** Applies operations that only read, as of one revision. It reads values only when it has memory for them. */
@@ -28,6 +29,9 @@ public final class OperationsRead {
 
     /** The memory that the reader has reserved for the values. */
     private long reservedBytes;
+
+    /** Null until an attempt runs in the read pool. */
+    private @Nullable ReadMemory memory;
 
     /** Whether the operation on one key reads rows, which must be of the same revision as their head. */
     private boolean needsSnapshot;
@@ -171,11 +175,11 @@ public final class OperationsRead {
                 bytes += ReadView.VALUE_BYTES + (found == null || found.isHead() ? 0 : found.length());
             }
         }
-        long memory = memoryFor(Math.max(bytes, leastBytes));
-        return memory <= reservedBytes
+        long needed = memoryFor(Math.max(bytes, leastBytes));
+        return needed <= reservedBytes
                 ? read()
-                : () -> reader.withMemory(memory, () -> {
-                    reservedBytes = memory;
+                : () -> reader.withMemory(needed, () -> {
+                    reservedBytes = needed;
                     inPool(this::read);
                 });
     }
@@ -192,13 +196,21 @@ public final class OperationsRead {
     }
 
     private Runnable read(ReadView view) {
+        ReadMemory own = memory == null ? new ReadMemory(reading.allocator()) : memory;
+        memory = own;
+        view.memory = own;
         try {
+            if (!own.begin()) {
+                reading.requireTime();
+                return () -> readAfter(own);
+            }
             List<Result> results = apply(view, true);
             requireRights(); // The read may have waited, and has seen what was written meanwhile.
             return () -> answer(results);
         } catch (ReadView.Stop stop) {
             return switch (stop.need) {
                 case MEMORY -> () -> inPool(() -> reserve(bytesToTry(view)));
+                case WORK_MEMORY -> () -> readAfter(own);
                 case TIME -> () -> Reading.guarded(reading, () -> reading.whenTimeIsLogged(() -> inPool(this::read)));
                 case SHARDS -> () -> Reading.guarded(reading, () -> detour(stop.key));
                 case DISK, THREAD, SNAPSHOT -> {
@@ -206,7 +218,14 @@ public final class OperationsRead {
                     yield () -> inPool(this::read);
                 }
             };
+        } finally {
+            own.end();
         }
+    }
+
+    private void readAfter(ReadMemory lacking) {
+        Executor suspended = reading.suspend();
+        lacking.await(() -> suspended.execute(() -> inPool(this::read)));
     }
 
     private long bytesToTry(ReadView stopped) {

@@ -28,6 +28,7 @@ import dev.varve.storage.Snapshot;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
+import dev.varve.storage.memory.Allocator;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.Objects;
@@ -62,8 +63,10 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         DISK,
         /** A thread of the read pool, for a scan or for much work. */
         THREAD,
-        /** More memory. */
+        /** More memory for the answer. */
         MEMORY,
+        /** More {@link ReadMemory}. */
+        WORK_MEMORY,
         /** The decision of the log whether a key has expired. */
         TIME,
         /** A snapshot, since a write has come between the reads. */
@@ -112,6 +115,11 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     private long valueBytes;
     private long heldBytes;
+
+    /** Null if the view needs no such memory, since it reads only small values. */
+    @Nullable
+    ReadMemory memory;
+
     private long stepsLeft = QUICK_STEPS;
     private @Nullable ScanLimit scans;
     private long diskNanos;
@@ -186,9 +194,9 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         return caller;
     }
 
-    /** Returns the memory that the operations have needed so far. A reply takes the place of the values in it. */
+    /** Returns the memory for the answer so far. A reply takes the place of the values in it. */
     long bytes() {
-        return Math.max(valueBytes, heldBytes) + (spanning == null ? 0 : spanning.scannedBytes());
+        return Math.max(Math.max(valueBytes, rowBytes()), heldBytes) + (spanning == null ? 0 : spanning.scannedBytes());
     }
 
     @Override
@@ -198,14 +206,28 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
             return value;
         }
         ChunkedString string = Objects.requireNonNull(chunks(key));
-        ChunkedString.requireWithin(limits(), string.length());
+        if (reading.downloads()) {
+            ChunkedString.requireWithin(limits(), string.length());
+        } else {
+            ChunkedString.requireWhole(limits(), reading.allocator(), string.length());
+        }
+        countArray(value.length());
         valueBytes += VALUE_BYTES + value.length();
         requireMemory();
         return new StoredValue(string.read(0, value.length()), value.deadlineMicros());
     }
 
     private @Nullable StoredValue lookUp(byte[] key, int lengthMax) {
-        Stored found = read(key, lengthMax);
+        int chargedBytes = memory == null ? lengthMax : Math.min(lengthMax, Allocator.LARGE_BYTES - 1);
+        Stored found = read(key, chargedBytes);
+        while (found != null && !found.isHead() && found.length() > chargedBytes && found.length() <= lengthMax) {
+            chargedBytes = found.length(); // The index knows the length, so a large value is charged before it is read.
+            countArray(chargedBytes);
+            valueBytes += (long) VALUE_BYTES + chargedBytes;
+            requireMemory();
+            valueBytes -= (long) VALUE_BYTES + chargedBytes;
+            found = read(key, chargedBytes);
+        }
         if (found == null) {
             return null;
         }
@@ -483,18 +505,48 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     @Override
     public void hold(long bytes) {
         heldBytes = Math.max(0, heldBytes + Math.min(bytes, Integer.MAX_VALUE));
+        countArray(bytes);
         requireMemory();
+    }
+
+    @Override
+    public void holdScratch(long bytes) {
+        if (memory != null && memory.setScratch(bytes)) {
+            requireMemory();
+        } else if (bytes > 0) {
+            needThread();
+        }
+    }
+
+    @Override
+    public void beforeArray(long bytes) {
+        if (memory != null) {
+            memory.countRow(bytes);
+            requireMemory();
+        }
+    }
+
+    private void countArray(long bytes) {
+        if (memory != null) {
+            memory.countArray(bytes);
+        }
+    }
+
+    private long rowBytes() {
+        return memory == null ? 0 : memory.rowBytes();
     }
 
     private void requireMemory() {
         if (!fits.test(bytes())) {
             throw new Stop(Need.MEMORY);
+        } else if (memory != null && !memory.tryHold(heldBytes == 0 ? 0 : Math.max(valueBytes, heldBytes), bytes())) {
+            throw new Stop(Need.WORK_MEMORY);
         }
     }
 
     /** Returns whether the operations build a reply, whose size nobody knows in advance. */
     boolean holdsReply() {
-        return heldBytes > valueBytes;
+        return heldBytes > Math.max(valueBytes, rowBytes());
     }
 
     @Override

@@ -16,6 +16,7 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.memory.Allocator;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
@@ -233,6 +234,10 @@ public class Reading implements ReadRequest {
     /** Ends a long read whose deadline has passed. */
     public void requireTime() {
         terms.requireTime(nanos());
+    }
+
+    Allocator allocator() {
+        return store.state().environment().allocator();
     }
 
     // ---- Shards ----

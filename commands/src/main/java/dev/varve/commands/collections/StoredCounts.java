@@ -3,7 +3,6 @@ package dev.varve.commands.collections;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.collections.BucketHistory.Change;
 import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
@@ -128,9 +127,7 @@ public final class StoredCounts {
     public StoredCounts(Store store) {
         this(store, store.state().resources().shared(Memory.class, () -> {
             long heapBytes = store.state().environment().heapBytes();
-            Memory shared = new Memory(Math.min(CAPACITY_BYTES_MAX, heapBytes / HEAP_DIVISOR));
-            HeapBudget.of(store).count(shared, shared.budget::used);
-            return shared;
+            return new Memory(Math.min(CAPACITY_BYTES_MAX, heapBytes / HEAP_DIVISOR));
         }));
     }
 

@@ -4,10 +4,14 @@ import dev.varve.storage.Order;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
+import dev.varve.storage.memory.Allocator;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** The committed rows. A single row is read from memory if it is there. A scan always needs a thread. */
+/**
+ * The committed rows. A single row is read from memory if it is there. A scan always needs a thread. The index knows
+ * the length of each row, so a large one is charged before it is read.
+ */
 public record StoredRows(StoredKeys keys, ReadCosts costs) implements RowSource {
 
     @Override
@@ -15,10 +19,21 @@ public record StoredRows(StoredKeys keys, ReadCosts costs) implements RowSource 
         int lengthMax = withValue ? Integer.MAX_VALUE : -1;
         Stored row = keys.row(rowKey, lengthMax, true);
         if (row != null && row.isCold()) {
-            costs.beforeDisk();
-            row = keys.row(rowKey, lengthMax, false);
-            costs.afterDisk();
+            lengthMax = withValue ? Allocator.LARGE_BYTES - 1 : -1;
+            row = fromDisk(rowKey, lengthMax);
         }
+        while (withValue && row != null && row.length() > lengthMax) { // A write may make the row longer meanwhile.
+            lengthMax = row.length();
+            costs.beforeArray(lengthMax);
+            row = fromDisk(rowKey, lengthMax);
+        }
+        return row;
+    }
+
+    private @Nullable Stored fromDisk(byte[] rowKey, int lengthMax) {
+        costs.beforeDisk();
+        Stored row = keys.row(rowKey, lengthMax, false);
+        costs.afterDisk();
         return row;
     }
 
@@ -48,6 +63,9 @@ public record StoredRows(StoredKeys keys, ReadCosts costs) implements RowSource 
     }
 
     private byte[] value(StoredCursor cursor) {
+        if (cursor.valueLength() >= Allocator.LARGE_BYTES) {
+            costs.beforeArray(cursor.valueLength());
+        }
         costs.beforeDisk();
         byte[] value = cursor.value();
         costs.afterDisk();

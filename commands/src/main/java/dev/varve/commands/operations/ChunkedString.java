@@ -2,6 +2,8 @@ package dev.varve.commands.operations;
 
 import dev.varve.storage.StoreException;
 import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
@@ -93,6 +95,24 @@ public record ChunkedString(Rows rows) {
                     "the command needs " + bytes + " bytes of a string in memory, the limit is "
                             + limits.valueBytesMax() + " (--max-value-bytes, which grows with --memory); read the"
                             + " string in parts, or with a single GET outside of scripts and transactions");
+        }
+    }
+
+    /**
+     * Refuses a command that needs a longer string as one array than the node has memory for. Without a limit for that
+     * memory, as in an embedded store, the limit for values holds.
+     */
+    @SuppressWarnings("exports") // Only modules that may use the allocator call it.
+    public static void requireWhole(ValueLimits limits, Allocator allocator, int bytes) {
+        long bytesMax = allocator.sureBytes(Purpose.WORK) / 2 - Allocator.LARGE_BYTES; // The reply may be a copy.
+        if (!allocator.isLimited() || bytesMax <= limits.valueBytesMax()) {
+            requireWithin(limits, bytes);
+        } else if (bytes > bytesMax) {
+            throw new StoreException(
+                    StoreException.Kind.TOO_LARGE,
+                    "the command needs " + bytes + " bytes of a string in memory, the limit is " + bytesMax
+                            + " (--memory); read the string in parts, or with a single GET outside of scripts and"
+                            + " transactions");
         }
     }
 

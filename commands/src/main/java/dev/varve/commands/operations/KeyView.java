@@ -170,6 +170,12 @@ public interface KeyView {
      */
     void hold(long bytes);
 
+    /**
+     * Sets the memory that the operation uses only while it runs, such as the objects of a script. It counts against
+     * the node's memory, but against no limit of a request. A smaller amount never stops the operation.
+     */
+    default void holdScratch(long bytes) {}
+
     /** Returns the sum of what was {@linkplain #hold counted} in this view. */
     long heldBytes();
 

@@ -237,7 +237,7 @@ public interface Operation {
                     case ALWAYS -> true;
                     case ABSENT -> present == null;
                     case PRESENT -> present != null;
-                    case EQUAL -> present != null && Arrays.equals(present.bytes(), expected);
+                    case EQUAL -> present != null && present.hasBytes() && Arrays.equals(present.bytes(), expected);
                 };
             }
         }
@@ -254,7 +254,10 @@ public interface Operation {
 
         @Override
         public Result apply(KeyView view) {
-            StoredValue present = returnsOld || only == Only.EQUAL ? view.get(key) : view.find(key);
+            // A string that is longer than the expected one need not be read.
+            StoredValue present = returnsOld
+                    ? view.get(key)
+                    : only == Only.EQUAL && expected != null ? view.get(key, expected.length) : view.find(key);
             if (present != null && !present.isString() && (returnsOld || only == Only.EQUAL)) {
                 return Result.wrongType(present.type());
             }

@@ -6,6 +6,8 @@ import dev.varve.storage.StoreException;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -129,6 +131,9 @@ public final class PreparedKeys {
     /** The memory of the open rows. Written under the lock. */
     private volatile long openBytes;
 
+    @GuardedBy("this")
+    private @Nullable Account memory;
+
     /** The open row that freezes the source of a merge, or null. Written under the lock. */
     private volatile @Nullable Row freeze;
 
@@ -219,9 +224,10 @@ public final class PreparedKeys {
         return row == null ? null : row.locks.attempt();
     }
 
-    /** Returns the memory of the keys in prepared rows. Takes no lock. */
-    long sizeBytes() {
-        return openBytes;
+    /** Counts the keys of prepared rows in an account from now on. A replica cannot refuse them. */
+    synchronized void chargeTo(Account account) {
+        memory = account;
+        count(0);
     }
 
     /** Returns the number of prepared rows. */
@@ -263,6 +269,9 @@ public final class PreparedKeys {
     private void count(long bytes) {
         long before = openBytes;
         openBytes = before + bytes;
+        if (memory != null) { // In steps, so that small transactions do not reach the allocator.
+            memory.settle(openBytes / Allocator.LARGE_BYTES * Allocator.LARGE_BYTES);
+        }
     }
 
     /** Looks at a frame that is about to be applied. */

@@ -1,6 +1,5 @@
 package dev.varve.commands.shards;
 
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
@@ -9,6 +8,8 @@ import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexKey;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Purpose;
 import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
@@ -32,7 +33,7 @@ public final class ShardView {
     private final StateMachine state;
     private final byte[] descriptorKey;
     private final PreparedKeys prepared;
-    private final HeapBudget heap;
+    private final Account preparedMemory;
     private final @Nullable RecentWrites recentWrites;
     private volatile Descriptor descriptor = Descriptor.UNSHARDED;
     private volatile @Nullable Intake intake;
@@ -45,7 +46,7 @@ public final class ShardView {
     public ShardView(Store store) {
         this.state = store.state();
         this.prepared = new PreparedKeys(state.environment().ticker()::nanos);
-        this.heap = HeapBudget.of(store);
+        this.preparedMemory = state.environment().allocator().open(Purpose.WORK);
         this.descriptorKey = Descriptor.key(state.shard());
         this.recentWrites = state.shard() == Descriptor.ROOT
                 ? null
@@ -127,12 +128,12 @@ public final class ShardView {
 
     /** Counts the prepared keys in the node's memory. Called by a replica that is certain to call {@link #close}. */
     public void begin() {
-        heap.count(prepared, prepared::sizeBytes);
+        prepared.chargeTo(preparedMemory);
     }
 
     /** Stops counting the prepared keys in the node's memory, since the replica has ended. */
     public void close() {
-        heap.forget(prepared);
+        preparedMemory.close();
     }
 
     private void load() {

@@ -33,7 +33,7 @@ final class BudgetAccount {
 
     /** Charges for a used amount. Returns false if the allocator refuses. */
     boolean tryCover(long used, boolean passes) {
-        long more = missing(used);
+        long more = steps(used) - held.heldBytes();
         return more <= 0 || (passes ? held.tryGrow(more) : held.tryCharge(more));
     }
 
@@ -67,15 +67,10 @@ final class BudgetAccount {
 
     /** Holds just the memory for a used amount, whether it fits or not. */
     void settle(long used) {
-        long more = missing(used);
-        if (more > 0) {
-            held.adopt(more);
-        } else {
-            held.release(-more);
-        }
+        held.settle(steps(used));
     }
 
-    private long missing(long used) {
-        return used / STEP_BYTES * STEP_BYTES - held.heldBytes();
+    private static long steps(long used) {
+        return used / STEP_BYTES * STEP_BYTES;
     }
 }

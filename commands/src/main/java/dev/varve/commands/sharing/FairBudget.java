@@ -12,7 +12,6 @@ import java.util.Map;
 import java.util.NavigableSet;
 import java.util.SequencedSet;
 import java.util.TreeSet;
-import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -117,7 +116,6 @@ public final class FairBudget {
     @GuardedBy("this")
     private @Nullable BudgetAccount memory;
 
-    private volatile LongPredicate hasRoom = _ -> true;
     private volatile LongSupplier lasting = () -> 0;
 
     /**
@@ -144,22 +142,13 @@ public final class FairBudget {
     /**
      * Lets this unused budget charge its bytes to the node's allocator. The capacity is then granted only if the
      * allocator has the memory, and a callback may run on the allocator's thread. The reserve is counted there, but
-     * never refused.
+     * never refused. A request that waits may exceed the capacity while at most a quarter of that is used, since slow
+     * clients may hold some for hours.
      */
     @SuppressWarnings("exports") // Only modules that may use the allocator call it.
     public synchronized FairBudget chargeTo(Allocator allocator, Purpose purpose) {
         memory = new BudgetAccount(allocator, purpose, this::retry);
         return this;
-    }
-
-    /**
-     * Makes all but a quarter of the capacity depend on a limit outside this budget. That limit does not concern the
-     * reserve, overdrafts, or a request that finds the budget unused. Its owner must {@link #retry} now and then.
-     *
-     * @param room is called under the lock, and returns whether an amount may be taken
-     */
-    public void limitBy(LongPredicate room) {
-        hasRoom = room;
     }
 
     /**
@@ -172,8 +161,8 @@ public final class FairBudget {
         lasting = amount;
     }
 
-    /** Serves the requests that have waited only for the {@linkplain #limitBy outer limit}, if that has room now. */
-    public void retry() {
+    /** Serves the request that has waited for the allocator. */
+    private void retry() {
         List<Waiter> served;
         synchronized (this) {
             served = queue.isEmpty() ? List.of() : serve(queue.first());
@@ -229,7 +218,7 @@ public final class FairBudget {
     /**
      * Takes an amount as soon as it is the tenant's turn. A tenant's own requests are served in their order.
      *
-     * @param amount an amount beyond the capacity is granted when at most an eighth of that is used
+     * @param amount at most the capacity, unless the budget {@linkplain #chargeTo charges an allocator}
      * @param granted runs when the amount is taken: within this call, or on a thread that releases. It must be quick
      */
     public Waiter await(Tenant tenant, long amount, Runnable granted) {
@@ -316,16 +305,9 @@ public final class FairBudget {
 
     @GuardedBy("this")
     private boolean takeInTurn(Account account, long amount, boolean waits) {
-        boolean fits;
-        if (amount > capacity) {
-            fits = waits && used - lasting.getAsLong() <= capacity / 8;
-        } else {
-            fits = used <= lasting.getAsLong()
-                    || (amount <= capacity - usedOfCapacity
-                            && (amount <= capacity / 4 - usedOfCapacity
-                                    || usedOfCapacity == 0
-                                    || hasRoom.test(amount)));
-        }
+        long passing = used - lasting.getAsLong();
+        boolean fits = amount <= capacity - (passing <= 0 ? 0 : usedOfCapacity)
+                || (memory != null && waits && passing <= capacity / 4);
         if (memory != null && fits) {
             fits = waits ? memory.coverOrAwait(used + amount, amount) : memory.tryCover(used + amount, false);
         } else if (memory != null && waits) {

@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Snapshot;
@@ -16,7 +15,10 @@ import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import dev.varve.testkit.SimulatedFileSystem;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -73,17 +75,23 @@ class ShardViewTest {
 
     @Test
     void preparedKeysCountInTheHeapUntilTheirFinishOrTheEndOfTheReplica() {
-        HeapBudget heap = HeapBudget.of(store);
-        prepare(1, List.of(new byte[1000]), List.of(M_TO_P));
-        assertThat(heap.usedBytes()).as("a start that fails leaves nothing").isZero();
+        Allocator allocator = store.state().environment().allocator();
+        List<byte[]> keys = IntStream.range(0, 300)
+                .mapToObj(i -> ByteBuffer.allocate(1000).putInt(i).array())
+                .toList();
+        prepare(1, keys, List.of(M_TO_P));
+        assertThat(allocator.usedBytes(Purpose.WORK))
+                .as("a start that fails leaves nothing")
+                .isZero();
         view.begin();
-        assertThat(heap.usedBytes()).isGreaterThan(1000);
+        assertThat(allocator.usedBytes(Purpose.WORK)).isGreaterThanOrEqualTo(Allocator.LARGE_BYTES);
         finish(1);
-        assertThat(heap.usedBytes()).isZero();
+        assertThat(allocator.usedBytes(Purpose.WORK)).isZero();
 
-        prepare(2, List.of(new byte[1000]), List.of());
+        prepare(2, keys, List.of());
+        assertThat(allocator.usedBytes(Purpose.WORK)).isPositive();
         view.close();
-        assertThat(heap.usedBytes()).isZero();
+        assertThat(allocator.usedBytes(Purpose.WORK)).isZero();
     }
 
     @Test

@@ -25,26 +25,6 @@ class FairBudgetTest {
     }
 
     @Test
-    void allButAQuarterOfTheCapacityDependsOnTheHeap() {
-        FairBudget budget = new FairBudget(100, 40);
-        HeapBudget heap = new HeapBudget(800);
-        heap.count(this, () -> 500);
-        budget.limitBy(heap::hasRoom);
-
-        assertThat(budget.tryTake(EVE, 100)).as("an unused budget").isTrue();
-        budget.release(EVE, 85);
-        assertThat(budget.tryTake(EVE, 10)).isTrue();
-        await(budget, EVE, 10);
-        assertThat(budget.tryTake(ANN, 10)).as("the reserve").isTrue();
-        budget.retry();
-        assertThat(granted).isEmpty();
-
-        heap.forget(this);
-        budget.retry();
-        assertThat(granted).containsExactly("eve10");
-    }
-
-    @Test
     void aTenantWhoIsAloneGetsTheWholeCapacityButNoReserve() {
         FairBudget budget = new FairBudget(100, 40);
         assertThat(budget.tryTake(EVE, 100)).isTrue();
@@ -165,11 +145,12 @@ class FairBudgetTest {
     @Test
     void aHurriedRequestMakesWayForTheNext() {
         FairBudget budget = new FairBudget(100, 0);
-        budget.limitBy(amount -> amount <= 10);
-        budget.charge(ANN, 30);
+        budget.charge(ANN, 60);
         FairBudget.Waiter large = await(budget, BOB, 50);
         await(budget, EVE, 10);
-        budget.hurry(large, 0);
+        budget.hurry(large, 10);
+        assertThat(granted).containsExactly("bob50");
+        budget.release(ANN, 20);
         assertThat(granted).containsExactly("bob50", "eve10");
     }
 
@@ -181,15 +162,6 @@ class FairBudgetTest {
         assertThat(budget.tryTake(BOB, 101)).isFalse();
         assertThat(budget.tryTake(BOB, 100)).isTrue();
         assertThat(budget.tryTake(EVE, 1)).isFalse();
-    }
-
-    @Test
-    void theOuterLimitBeginsExactlyAfterAQuarter() {
-        FairBudget budget = new FairBudget(100, 0);
-        budget.limitBy(_ -> false);
-        budget.charge(ANN, 10);
-        assertThat(budget.tryTake(ANN, 15)).isTrue();
-        assertThat(budget.tryTake(ANN, 1)).isFalse();
     }
 
     @Test
@@ -285,7 +257,7 @@ class FairBudgetTest {
 
     @Test
     void anAmountBeyondTheCapacityWaitsUntilItIsAlmostAlone() {
-        FairBudget bytes = new FairBudget(80, 0);
+        FairBudget bytes = new FairBudget(40, 0).chargeTo(Allocator.unlimited(), Purpose.REQUEST);
         List<String> granted = new ArrayList<>();
         assertThat(bytes.tryTake(Tenant.user("a"), 100)).isFalse();
         bytes.charge(Tenant.user("b"), 11);

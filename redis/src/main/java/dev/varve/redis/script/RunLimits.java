@@ -49,6 +49,7 @@ final class RunLimits implements Supervisor, AutoCloseable {
     private boolean isKillable;
     private long takenBytes;
     private boolean hasReserve;
+    private boolean hasScratch;
 
     RunLimits(Scripts scripts, LuaCall call, KeyView view, ScriptGroup group) {
         this.scripts = scripts;
@@ -153,6 +154,15 @@ final class RunLimits implements Supervisor, AutoCloseable {
 
     @Override
     public long grant(long bytes) {
+        long granted = take(bytes);
+        if (granted > FREE_BYTES) { // The request holds the memory for the copies of its large arguments.
+            hasScratch = true;
+            view.holdScratch(Math.max(0, granted - call.sizeBytes()));
+        }
+        return granted;
+    }
+
+    private long take(long bytes) {
         long limit = scripts.memoryLimitBytes();
         if (bytes > limit) {
             throw exceeded("the script would allocate more than the limit of " + limit
@@ -171,10 +181,8 @@ final class RunLimits implements Supervisor, AutoCloseable {
         return growReserve(bytes, limit);
     }
 
-    private long growReserve(long bytes, long limit) {
-        long granted = Math.min(limit, bytes + bytes / 8);
-        scripts.memory().growReserve(granted);
-        return granted;
+    private static long growReserve(long bytes, long limit) {
+        return Math.min(limit, bytes + bytes / 8);
     }
 
     private void awaitReserve() {
@@ -198,6 +206,9 @@ final class RunLimits implements Supervisor, AutoCloseable {
     @Override
     public void close() {
         releaseTaken();
+        if (hasScratch) {
+            view.holdScratch(0);
+        }
         if (hasReserve) {
             hasReserve = false;
             scripts.memory().releaseReserve(view.tenant());

@@ -1,7 +1,6 @@
 package dev.varve.redis.script;
 
 import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.Tenant;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -10,7 +9,8 @@ import java.util.concurrent.locks.LockSupport;
 /**
  * Bounds the memory of all running scripts together. They take it from a common part, of which some is kept for tenants
  * who hold little. A run that needs more waits for the <em>reserve</em>, with which one run at a time may grow to the
- * limit for a script. Tenants take turns at the reserve. Thread-safe.
+ * limit for a script. Tenants take turns at the reserve. The view of each run charges the node's allocator.
+ * Thread-safe.
  */
 final class ScriptMemory {
 
@@ -18,30 +18,14 @@ final class ScriptMemory {
 
     private final FairBudget common;
     private final FairBudget reserve = new FairBudget(1, 0);
-    private volatile HeapBudget heap = new HeapBudget(Long.MAX_VALUE);
-
-    /** Written by the run that has the reserve. */
-    private volatile long reserveBytes;
-
     /** @param commonBytes what a tenant who is alone may take. Other tenants have a quarter as much beyond that */
     ScriptMemory(long commonBytes) {
         this.common = new FairBudget(commonBytes, commonBytes / 4);
     }
 
-    void shareHeap(HeapBudget shared) {
-        heap = shared;
-        shared.count(this, () -> common.used() + reserveBytes);
-    }
-
-    /** Takes bytes from the common part. Returns false if it, or the heap, has too few. */
+    /** Takes bytes from the common part. Returns false if it has too few. */
     boolean tryTake(Tenant tenant, long bytes) {
-        if (!common.tryTake(tenant, bytes)) {
-            return false;
-        } else if (heap.mayKeep(common.held(tenant))) {
-            return true;
-        }
-        common.release(tenant, bytes);
-        return false;
+        return common.tryTake(tenant, bytes);
     }
 
     void release(Tenant tenant, long bytes) {
@@ -69,16 +53,7 @@ final class ScriptMemory {
         }
     }
 
-    /** Lets the run that has the reserve grow to a size. Fails if the heap has no room for that. */
-    void growReserve(long bytes) {
-        reserveBytes = bytes;
-        if (!heap.mayKeep(bytes)) {
-            throw HeapBudget.full();
-        }
-    }
-
     void releaseReserve(Tenant tenant) {
-        reserveBytes = 0;
         reserve.release(tenant, 1);
     }
 }

@@ -1,7 +1,6 @@
 package dev.varve.redis.script;
 
 import dev.varve.commands.operations.EncodedOperation;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.sharing.ThreadShare;
 import dev.varve.lua.Chunk;
@@ -114,12 +113,6 @@ public final class Scripts implements EncodedOperation.Decoder {
     public void setTimeLimitMillis(long millis) {
         timeLimitMillis =
                 Math.clamp(millis == 0 ? limits.timeLimit.toMillis() : millis, 1, (int) TIME_LIMIT_MAX.toMillis());
-    }
-
-    /** Lets the running and the cached scripts count in the heap of a node. Repeatable. */
-    public void shareHeap(HeapBudget heap) {
-        heap.count(cache, cache::usedBytes);
-        memory.shareHeap(heap);
     }
 
     public int cachedScripts() {

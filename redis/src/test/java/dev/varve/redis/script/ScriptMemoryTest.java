@@ -3,7 +3,6 @@ package dev.varve.redis.script;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.Tenant;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -41,20 +40,6 @@ class ScriptMemoryTest {
 
         assertThat(served).hasSize(11);
         assertThat(served.subList(0, 2)).contains(APP);
-    }
-
-    @Test
-    void scriptsCountInTheHeapAndOnlySmallOnesRunWhenItIsFull() {
-        HeapBudget heap = new HeapBudget(4 << 20);
-        memory.shareHeap(heap);
-        memory.awaitReserve(GREEDY, () -> {});
-        memory.growReserve(3 << 20);
-
-        assertThat(memory.tryTake(APP, 1 << 20)).isFalse();
-        assertThat(memory.tryTake(APP, 1 << 10)).isTrue();
-        assertThatThrownBy(() -> memory.growReserve(4 << 20)).hasMessageContaining("--memory");
-        memory.releaseReserve(GREEDY);
-        assertThat(heap.usedBytes()).isEqualTo(1 << 10);
     }
 
     @Test

@@ -2,6 +2,7 @@ package dev.varve.server.http;
 
 import dev.varve.protocol.ProblemException;
 import dev.varve.service.SizeLimits;
+import dev.varve.storage.memory.Allocator;
 
 /** Whether and how a request's body is read, its maximum size, and the memory that it needs. */
 enum BodyRule {
@@ -32,7 +33,7 @@ enum BodyRule {
 
         @Override
         long memoryBytes(long bodyBytes) {
-            return bodyBytes;
+            return Allocator.sizeOf(bodyBytes);
         }
 
         @Override

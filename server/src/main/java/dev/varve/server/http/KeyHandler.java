@@ -15,6 +15,7 @@ import dev.varve.service.ValueReader;
 import dev.varve.service.routing.Download;
 import dev.varve.service.routing.RangeEntries;
 import dev.varve.service.routing.RangeReader;
+import dev.varve.storage.memory.Allocator;
 import io.netty.buffer.ByteBufAllocator;
 import java.util.Objects;
 import java.util.concurrent.Executor;
@@ -142,11 +143,7 @@ final class KeyHandler implements ValueReader, RangeReader, ItemsReader {
 
     @Override
     public long memoryFor(int valueBytes) {
-        return valueBytes <= WHOLE_VALUE_BYTES_MAX
-                ? 0
-                : Math.min(
-                        valueBytes,
-                        connection.loop().network().memory().of(valueBytes).capacity());
+        return valueBytes <= WHOLE_VALUE_BYTES_MAX ? 0 : Allocator.sizeOf(valueBytes);
     }
 
     @Override

@@ -266,13 +266,19 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
             whenFirst(() ->
                     put.start(awaitsInvitation(head) ? (int) head.contentLength() : 0, () -> invite(head, () -> {})));
         } else { // Memory for a chunked body is reserved as it arrives.
-            long memory = head.contentLength() < 0 ? 0 : rule.memoryBytes(head.contentLength());
+            long memory = head.contentLength() < 0 ? 0 : memoryBytes(rule, head.contentLength());
             withMemory(memory, () -> expectBody(head, rule));
         }
     }
 
     private boolean awaitsInvitation(RequestHead head) {
         return head.expectsContinue() && !hasInput();
+    }
+
+    /** What a batch makes of its text is limited by the size of a write, so a long text needs only the whole budget. */
+    private long memoryBytes(BodyRule rule, long bodyBytes) {
+        long budgetBytes = connection.loop().network().memory().large().capacity();
+        return Math.min(rule.memoryBytes(bodyBytes), Math.max(budgetBytes, bodyBytes));
     }
 
     private void expectBody(RequestHead head, BodyRule rule) {
@@ -341,7 +347,7 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
         int nextBytes = piece.content().readableBytes();
         PutUpload put = PutUpload.of(connection, current, begun.receivedBytes() + nextBytes, false);
         if (put == null) {
-            long needed = current.body().memoryBytes(begun.grownBytes(nextBytes));
+            long needed = memoryBytes(current.body(), begun.grownBytes(nextBytes));
             if (needed <= leaseBytes() || growLease(needed)) {
                 return true;
             } else if (!RequestMemory.isLarge(leaseBytes())) {

@@ -69,6 +69,9 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     /** The last task for which a read has waited. */
     private @Nullable Future<?> task;
 
+    /** Null until the first large answer. */
+    private @Nullable SlicedOutput slices;
+
     private long unansweredBytes;
     private long suspensions;
 
@@ -268,7 +271,17 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
 
     /** The size of the answers that the socket has not taken yet. */
     public final long unsentBytes() {
-        return Sockets.unsentBytes(channel);
+        return Sockets.unsentBytes(channel) + slicedBytes();
+    }
+
+    /** See {@link SlicedOutput#heldBytes}. */
+    final long slicedBytes() {
+        return slices == null ? 0 : slices.heldBytes();
+    }
+
+    /** See {@link SlicedOutput#passedBytes}. */
+    final long passedSliceBytes() {
+        return slices == null ? 0 : slices.passedBytes();
     }
 
     /** For how long the client has taken none of these bytes. */
@@ -514,7 +527,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
 
     /** Writes without flushing. */
     public void write(ByteBuf bytes) {
-        loop.metrics().add(Tally.SENT_BYTES, bytes.readableBytes());
+        beforeWrite(bytes);
         Sockets.write(channel, bytes);
     }
 
@@ -522,8 +535,16 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
      * Writes, flushes, and runs a task when the socket has taken all bytes. It does not run if the connection fails.
      */
     public final void send(ByteBuf bytes, Runnable whenSent) {
-        loop.metrics().add(Tally.SENT_BYTES, bytes.readableBytes());
+        beforeWrite(bytes);
         Sockets.send(channel, bytes, () -> guard(whenSent));
+    }
+
+    private void beforeWrite(ByteBuf bytes) {
+        loop.metrics().add(Tally.SENT_BYTES, bytes.readableBytes());
+        if (slices == null && SlicedOutput.isLarge(bytes) && channel.isActive()) {
+            slices = new SlicedOutput();
+            channel.pipeline().addBefore(channel.pipeline().context(this).name(), null, slices);
+        }
     }
 
     /** Flushes now, or at the end of the bytes that are being read. */

@@ -225,7 +225,7 @@ final class ConnectionTimeouts {
             return false;
         }
         long bytes = pending.totalPendingWriteBytes();
-        long progress = pending.currentProgress();
+        long progress = pending.currentProgress() + connection.passedSliceBytes();
         if (bytes == 0 || bytes != pendingBytes || progress != pendingProgress) {
             pendingBytes = bytes;
             pendingProgress = progress;

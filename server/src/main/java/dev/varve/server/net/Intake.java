@@ -206,9 +206,8 @@ public abstract class Intake {
      * Reserves memory for the current request, which must have none yet, and then runs a task. Waits if there is too
      * little memory.
      */
-    public final void withMemory(long bytes, Runnable whenGranted) {
-        FairBudget budget = memory.of(bytes);
-        long wanted = Math.min(bytes, budget.capacity());
+    public final void withMemory(long wanted, Runnable whenGranted) {
+        FairBudget budget = memory.of(wanted);
         Tenant tenant = connection.tenant();
         leaseTenant = tenant;
         if (wanted == 0 || budget.tryTake(tenant, wanted)) {
@@ -218,6 +217,10 @@ public abstract class Intake {
         }
         state = State.MEMORY;
         long wait = ++waits;
+        if (wanted > memory.leaseBytesMax()) {
+            connection.later(() -> refuseForEver(wait, wanted));
+            return;
+        }
         connection.waits().begin(ClientWaits.Kind.INTAKE_MEMORY);
         waiter = budget.await(tenant, wanted, () -> connection.later(() -> granted(wait, tenant, wanted, whenGranted)));
     }
@@ -230,6 +233,17 @@ public abstract class Intake {
         FairBudget.Waiter waiting = waiter;
         if (waiting != null) {
             RequestMemory.hurry(memory.of(waiting.amount()), waiting);
+        }
+    }
+
+    private void refuseForEver(long wait, long wanted) {
+        if (state != State.MEMORY || waits != wait) {
+            return;
+        } else if (connection.isAnswering()) {
+            connection.abort();
+        } else {
+            connection.abandonWork();
+            refuse(Refusals.exceedsMemory(wanted, memory.leaseBytesMax()));
         }
     }
 
@@ -251,9 +265,8 @@ public abstract class Intake {
      * Increases the reservation to the given number of bytes. Returns false if there is too little memory. It never
      * waits, because requests that hold memory and wait for more could deadlock.
      */
-    public final boolean growLease(long bytes) {
-        FairBudget budget = memory.of(bytes);
-        long wanted = Math.min(bytes, budget.capacity());
+    public final boolean growLease(long wanted) {
+        FairBudget budget = memory.of(wanted);
         long held = budget == memory.of(leaseBytes) ? leaseBytes : 0;
         Tenant tenant = held == 0 ? connection.tenant() : leaseTenant;
         if (held == 0 ? !budget.tryTake(tenant, wanted) : !RequestMemory.tryGrow(budget, tenant, wanted - held)) {

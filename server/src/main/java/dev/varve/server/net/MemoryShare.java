@@ -38,7 +38,7 @@ public final class MemoryShare {
      * Reserves memory until the share has so many bytes. It never waits.
      *
      * @param urgent whether the share may pass requests that wait, and exceed the budget as they may
-     * @return false if the bytes exceed {@link RequestMemory#shareBytes}, or are not free
+     * @return false if the bytes are not free, or exceed {@link RequestMemory#shareBytes} without being urgent
      */
     public boolean tryHold(long bytes, boolean urgent) {
         if (bytes <= heldBytes) {
@@ -46,7 +46,7 @@ public final class MemoryShare {
         }
         long more = steps(bytes) - heldBytes;
         chargeTo(connection.tenant());
-        if (bytes > memory.shareBytes()
+        if ((!urgent && bytes > memory.shareBytes())
                 || !(urgent
                         ? RequestMemory.tryGrow(memory.large(), tenant, more)
                         : memory.large().tryTake(tenant, more))) {
@@ -57,9 +57,8 @@ public final class MemoryShare {
     }
 
     /** Adds bytes to the share, and then runs a task. Waits if there is too little memory. */
-    public void add(long bytes, Runnable then) {
+    public void add(long wanted, Runnable then) {
         FairBudget budget = memory.large();
-        long wanted = Math.min(bytes, budget.capacity());
         Tenant asking = connection.tenant();
         chargeTo(asking);
         if (budget.tryTake(asking, wanted)) {

@@ -95,7 +95,7 @@ final class OutputMeter extends ChannelOutboundHandlerAdapter implements UnsentM
             takenBytes += buffers[first];
             first = (first + 1) & (buffers.length - 1);
         }
-        long bytes = pending == null || evicted ? 0 : bufferBytes + heldBytes;
+        long bytes = pending == null || evicted ? 0 : bufferBytes + heldBytes + connection.slicedBytes();
         if (bytes > 0 || chargedBytes > 0) {
             charge(bytes, pending == null ? 0 : pending.currentProgress());
         }
@@ -104,11 +104,12 @@ final class OutputMeter extends ChannelOutboundHandlerAdapter implements UnsentM
     /** @param progress the bytes that the socket has taken of the oldest buffer */
     private void charge(long bytes, long progress) {
         long now = connection.loop().now();
-        if (!behind || count == 0 || takenBytes + progress >= Math.max(PROMPT_BYTES_MIN, bufferBytes / 8)) {
+        long waitingBytes = bufferBytes + connection.slicedBytes();
+        if (!behind || waitingBytes == 0 || takenBytes + progress >= Math.max(PROMPT_BYTES_MIN, waitingBytes / 8)) {
             promptNanos = now;
             takenBytes = -progress;
         }
-        behind = count > 0;
+        behind = waitingBytes > 0;
         if (count == 0 && buffers.length > RING_LENGTH_MIN) {
             buffers = new int[RING_LENGTH_MIN];
             first = 0;

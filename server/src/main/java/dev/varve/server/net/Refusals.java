@@ -37,6 +37,14 @@ public final class Refusals {
         return new Problem(ErrorCode.OVERLOADED, detail, TRY_AGAIN);
     }
 
+    /** The request needs more memory than the node has for all requests. */
+    static Problem exceedsMemory(long neededBytes, long bytesMax) {
+        return new Problem(
+                ErrorCode.TOO_LARGE,
+                "The request needs " + neededBytes + " bytes of memory at once, the limit is " + bytesMax + ".",
+                "Start the server with a larger --memory; nothing was changed.");
+    }
+
     /** The deadline passed, and nothing was changed. */
     public static Problem deadlineExceeded() {
         return DEADLINE_EXCEEDED;

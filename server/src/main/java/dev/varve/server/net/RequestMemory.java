@@ -1,7 +1,6 @@
 package dev.varve.server.net;
 
 import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.memory.Purpose;
@@ -21,17 +20,16 @@ public final class RequestMemory {
     /** An answer has to fit into one buffer. */
     private static final long SHARE_BYTES_MAX = 1 << 30;
 
-    /** G1 gives a large array whole regions, so a value of 1 MiB takes 2 MiB of the heap. */
-    private static final int LARGE_FACTOR = 2;
-
     private final FairBudget small;
     private final FairBudget large;
     private final FairBudget transfers;
     private final long shareBytes;
+    private final long partBytes;
+    private final long leaseBytesMax;
 
     /**
      * @param largestBytes the size of the largest request, which must always fit
-     * @param allocator has the memory for uploads and downloads, which comes on top of the capacity
+     * @param allocator is charged for large requests, and has the memory for uploads and downloads
      */
     public RequestMemory(long capacityBytes, long largestBytes, Allocator allocator) {
         long quarter = allocator.sureBytes(Purpose.TRANSFER) / 4;
@@ -39,8 +37,12 @@ public final class RequestMemory {
         // Makes room for a few small requests even if all limits are tiny.
         long bytes = Math.max(capacityBytes, 8L * SMALL_BYTES_MAX);
         small = budget(bytes / 4);
-        large = budget(Math.max(bytes - bytes / 4, largestBytes));
-        shareBytes = Math.min(SHARE_BYTES_MAX, Math.max(large.capacity() / 6 * 5, largestBytes + SMALL_BYTES_MAX));
+        large = budget(Math.max(bytes - bytes / 4, largestBytes)).chargeTo(allocator, Purpose.REQUEST);
+        leaseBytesMax = allocator.clientBytes();
+        long sureBytes = allocator.sureBytes(Purpose.REQUEST) - Allocator.LARGE_BYTES;
+        long mostBytes = Math.min(large.capacity() / 6 * 5, sureBytes);
+        shareBytes = Math.min(SHARE_BYTES_MAX, Math.max(mostBytes, largestBytes + SMALL_BYTES_MAX));
+        partBytes = Math.max(shareBytes, Math.min(2 * large.capacity(), sureBytes));
     }
 
     /** A quarter more is kept for tenants who hold little. */
@@ -48,24 +50,18 @@ public final class RequestMemory {
         return new FairBudget(capacityBytes, capacityBytes / 4);
     }
 
-    /** Lets this memory count in the heap of a node, and depend on it. Must be repeated now and then. */
-    public void shareHeap(HeapBudget heap) {
-        heap.count(this, () -> small.used() + LARGE_FACTOR * large.used());
-        large.limitBy(bytes -> heap.hasRoom(LARGE_FACTOR * bytes));
-        large.retry();
-    }
-
     /**
-     * Reserves more bytes for a request that holds some already. This may exceed the capacity by half. Otherwise all
-     * requests that hold memory could fail while others wait for it. Returns false if the bytes do not fit.
+     * Reserves more bytes for a request that holds some already. This may double the capacity, if the allocator has
+     * room. Otherwise all requests that hold memory could fail while others wait for it. Returns false if the bytes do
+     * not fit.
      */
     public static boolean tryGrow(FairBudget budget, Tenant tenant, long bytes) {
-        return budget.tryOverdraw(tenant, bytes, budget.capacity() / 2);
+        return budget.tryOverdraw(tenant, bytes, budget.capacity());
     }
 
     /** Serves a request out of turn, within the bound of {@link #tryGrow}. */
     static void hurry(FairBudget budget, FairBudget.Waiter waiter) {
-        budget.hurry(waiter, budget.capacity() / 2);
+        budget.hurry(waiter, budget.capacity());
     }
 
     /** Returns whether memory of this size belongs to the budget of large requests. */
@@ -76,6 +72,16 @@ public final class RequestMemory {
     /** The most that one connection may use for one answer, or keep in a {@link MemoryShare}. */
     public long shareBytes() {
         return shareBytes;
+    }
+
+    /** The size to which a request can grow while it is alone. It is at least {@link #shareBytes}. */
+    public long partBytes() {
+        return partBytes;
+    }
+
+    /** The most that one request can ever get. */
+    long leaseBytesMax() {
+        return leaseBytesMax;
     }
 
     /** Returns the budget for a request or an answer of this size. Its memory must be released to the same budget. */

@@ -1,6 +1,8 @@
 package dev.varve.server.resp;
 
 import dev.varve.commands.operations.Numbers;
+import dev.varve.server.net.RequestMemory;
+import dev.varve.storage.memory.Allocator;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import java.nio.charset.StandardCharsets;
@@ -53,6 +55,7 @@ final class CommandDecoder {
     private final int plainBytesMax;
 
     private final int stringBytesMax;
+    private final long chargedBytesMax;
 
     private byte[][] arguments = new byte[8][];
 
@@ -77,6 +80,9 @@ final class CommandDecoder {
 
     private long bytes;
 
+    /** What the regions of large arguments take beyond their lengths. */
+    private long paddingBytes;
+
     /** The number of arguments that the current command has announced. */
     private int total;
 
@@ -86,7 +92,9 @@ final class CommandDecoder {
     /** The name of the previous command. Most clients repeat it, and it then needs no new array. */
     private byte[] lastName = NO_NAME;
 
-    CommandDecoder(int plainBytesMax, int stringBytesMax) {
+    /** @param chargedBytesMax see {@link RequestMemory#partBytes} */
+    CommandDecoder(int plainBytesMax, int stringBytesMax, long chargedBytesMax) {
+        this.chargedBytesMax = chargedBytesMax;
         this.plainBytesMax = plainBytesMax;
         this.stringBytesMax = stringBytesMax;
     }
@@ -111,7 +119,7 @@ final class CommandDecoder {
                     return State.INPUT;
                 }
             } else if (announced >= 0) {
-                if (!dropped && memoryBytes() > granted) {
+                if (!dropped && chargedBytes() > granted) {
                     return State.MEMORY;
                 }
                 place(in);
@@ -194,6 +202,7 @@ final class CommandDecoder {
         }
         announced = length;
         bytes += (long) length + ARRAY_BYTES;
+        paddingBytes += Allocator.sizeOf(length) - length;
         return true;
     }
 
@@ -298,6 +307,7 @@ final class CommandDecoder {
     private void clear() {
         forgetArguments();
         bytes = 0;
+        paddingBytes = 0;
         granted = SMALL_BYTES_MAX;
         dropped = false;
     }
@@ -329,6 +339,7 @@ final class CommandDecoder {
     void leaveValue() {
         add(("(" + announced + " bytes)").getBytes(StandardCharsets.US_ASCII));
         bytes -= announced;
+        paddingBytes -= Allocator.sizeOf(announced) - announced;
         announced = -1;
         left--;
         skipped = LINE_END_BYTES;
@@ -352,14 +363,44 @@ final class CommandDecoder {
         return bytes + (long) total * OBJECT_BYTES;
     }
 
+    /**
+     * Like {@link #memoryBytes}, with whole regions for large arguments, and with the copy that a script makes of its
+     * arguments. The limits of a command do not count the difference.
+     */
+    long chargedBytes() {
+        long own = memoryBytes();
+        if (own <= SMALL_BYTES_MAX) {
+            return own;
+        }
+        boolean isScript = hasPrefix(lastName, "eval") || hasPrefix(lastName, "fcall");
+        return Math.max(own, Math.min(chargedBytesMax, own + paddingBytes + (isScript ? bytes + paddingBytes : 0)));
+    }
+
+    private static boolean hasPrefix(byte[] word, String lowerCase) {
+        for (int i = 0; i < lowerCase.length(); i++) {
+            if (i == word.length || (word[i] | ('a' - 'A')) != lowerCase.charAt(i)) {
+                return false;
+            }
+        }
+        return word.length <= NAME_BYTES_MAX;
+    }
+
     /** The number of bytes of the current command that have arrived, at least. */
     long arrivedBytes() {
         return bytes - (partial == null ? 0 : partial.length - filled) - skipped;
     }
 
-    /** Returns whether the current command is {@code MSET}, or one of its variants. Its name must have arrived. */
-    boolean setsMany() {
-        return new String(lastName, StandardCharsets.ISO_8859_1).regionMatches(true, 0, "mset", 0, 4);
+    /**
+     * Returns whether the current command may be larger than one value: {@code MSET} and its variants, and the commands
+     * that compare a string with an argument. Its name must have arrived.
+     */
+    boolean mayExceedValue() {
+        return hasPrefix(lastName, "mset")
+                || hasPrefix(lastName, "delifeq")
+                || hasPrefix(lastName, "delex")
+                || (lastName.length == 3
+                        && hasPrefix(lastName, "set")
+                        && Arrays.stream(arguments, Math.min(3, count), count).anyMatch(word -> hasPrefix(word, "if")));
     }
 
     /** Allows the current command to have so many bytes. */

@@ -70,7 +70,7 @@ final class CommandDispatcher {
             if (decoder.isDropped()) {
                 String tooLarge = connection
                         .server()
-                        .tooLarge("the command", decoder.setsMany(), decoder.bytes(), decoder.memoryBytes());
+                        .tooLarge("the command", decoder.mayExceedValue(), decoder.bytes(), decoder.memoryBytes());
                 throw new CommandException(tooLarge != null ? tooLarge : RespServer.noMemory("the command"));
             }
             if (command == null) {

@@ -59,6 +59,10 @@ final class CommandQueue {
     private long sizeBytes;
 
     private long memoryBytes;
+
+    /** What the large arguments take beyond that; see {@link CommandDecoder#chargedBytes}. */
+    private long extraBytes;
+
     private long grownNanos;
     private int surveys;
 
@@ -98,6 +102,7 @@ final class CommandQueue {
                         + " limit is " + SURVEYS_MAX + ". Send them outside the transaction");
             }
             long bytes = arguments.sizeBytes();
+            extraBytes += connection.reader().extraBytes();
             grow(
                     bytes + SizeLimits.CHANGE_BYTES,
                     bytes + (long) arguments.size() * CommandDecoder.OBJECT_BYTES + replyBytes(command));
@@ -138,7 +143,8 @@ final class CommandQueue {
         }
         connection.reader().releaseLease(); // The arguments are counted here from now on.
         String tooLarge = connection.server().tooLarge("the transaction", true, sizeBytes, memoryBytes);
-        if (tooLarge != null || !share.tryHold(memoryBytes, true)) {
+        long partBytes = connection.loop().network().memory().partBytes();
+        if (tooLarge != null || !share.tryHold(Math.min(memoryBytes + extraBytes, partBytes), true)) {
             giveUp(PREVIOUS_ERRORS);
             throw new CommandException(tooLarge != null ? tooLarge : RespServer.noMemory("the transaction"));
         }
@@ -194,6 +200,7 @@ final class CommandQueue {
         surveys = 0;
         sizeBytes = 0;
         memoryBytes = 0;
+        extraBytes = 0;
         share.reduce(0);
     }
 }

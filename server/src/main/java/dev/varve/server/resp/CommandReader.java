@@ -56,7 +56,10 @@ final class CommandReader extends Intake {
         this.backlog = backlog;
         this.dispatcher = new CommandDispatcher(connection);
         SizeLimits limits = connection.server().limits();
-        this.decoder = new CommandDecoder(UploadSizes.alwaysPlainBytes(limits), limits.stringBytesMax());
+        this.decoder = new CommandDecoder(
+                UploadSizes.alwaysPlainBytes(limits),
+                limits.stringBytesMax(),
+                connection.loop().network().memory().partBytes());
     }
 
     /** Takes bytes from the socket, which belong to this reader from now on. */
@@ -192,6 +195,11 @@ final class CommandReader extends Intake {
         }
     }
 
+    /** Returns by how much {@link CommandDecoder#chargedBytes} exceeds the size of the current command. */
+    long extraBytes() {
+        return decoder.chargedBytes() - decoder.memoryBytes();
+    }
+
     /** Returns when the current command began. Commands that are decoded together share one look at the clock. */
     long startNanos() {
         return decoding && state() == State.WORK
@@ -260,12 +268,12 @@ final class CommandReader extends Intake {
             whenFirst(this::beginUpload);
         } else if (found == CommandDecoder.State.COMMAND) {
             if (leaseBytes() == 0 && !decoder.isDropped()) {
-                withMemory(decoder.memoryBytes(), this::dispatch); // Many small commands can wait for their answers.
+                withMemory(decoder.chargedBytes(), this::dispatch); // Many small commands can wait for their answers.
                 if (state() == State.MEMORY && request == null) {
                     request = connection.newRequest();
                 }
             } else {
-                reduceLease(decoder.memoryBytes());
+                reduceLease(decoder.chargedBytes());
                 dispatch();
             }
         }
@@ -307,9 +315,12 @@ final class CommandReader extends Intake {
             whenFirst(this::allocate);
             return;
         }
-        long bytes = decoder.memoryBytes();
+        long bytes = decoder.chargedBytes();
         request = request == null ? connection.newRequest() : request;
-        if (connection.server().tooLarge("the command", decoder.setsMany(), decoder.bytes(), bytes) != null) {
+        if (connection
+                        .server()
+                        .tooLarge("the command", decoder.mayExceedValue(), decoder.bytes(), decoder.memoryBytes())
+                != null) {
             releaseLease();
             decoder.drop();
             awaitBody();
@@ -318,7 +329,9 @@ final class CommandReader extends Intake {
                 grant();
                 awaitBody();
             });
-        } else if (growLease(Math.max(bytes, 2 * leaseBytes())) || growLease(bytes)) {
+        } else if (growLease(Math.max(
+                        bytes, Math.min(2 * leaseBytes(), connection.server().shareBytes())))
+                || growLease(bytes)) {
             grant();
         } else {
             releaseLease();
@@ -328,8 +341,8 @@ final class CommandReader extends Intake {
 
     /** Lets the command grow into its memory, but not beyond the limit for its size. */
     private void grant() {
-        long room = connection.server().commandBytesMax(decoder.setsMany()) - decoder.bytes();
-        decoder.grant(decoder.memoryBytes() + Math.clamp(leaseBytes() - decoder.memoryBytes(), 0, room));
+        long room = connection.server().commandBytesMax(decoder.mayExceedValue()) - decoder.bytes();
+        decoder.grant(decoder.chargedBytes() + Math.clamp(leaseBytes() - decoder.chargedBytes(), 0, room));
     }
 
     private void dropEmptyInput() {

@@ -11,6 +11,7 @@ import dev.varve.server.net.RequestMemory;
 import dev.varve.server.traffic.ClientWaits;
 import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;
+import dev.varve.storage.memory.Allocator;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Executor;
@@ -119,7 +120,7 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
     @Override
     public final void withMemory(long bytes, Runnable then) {
         setAwaitsMemory(true);
-        connection.backlog().expect(bytes, () -> {
+        connection.backlog().expect(Allocator.sizeOf(bytes), () -> {
             setAwaitsMemory(false);
             then.run();
         });

@@ -20,7 +20,10 @@ import dev.varve.server.net.TimedRequest;
 import dev.varve.server.traffic.RequestFacts;
 import dev.varve.service.ServiceException;
 import dev.varve.service.waits.SubscriptionKind;
+import dev.varve.storage.memory.Allocator;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.CompositeByteBuf;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import java.util.function.Consumer;
@@ -301,7 +304,9 @@ final class RespConnection extends Connection {
 
     /** Writes a message that answers no command, ahead of the replies that are not ready yet. It does not flush. */
     void push(int expectedBytes, Consumer<RespWriter> message) {
-        message.accept(writer(session.version3(), expectedBytes));
+        RespWriter writer = writer(session.version3(), expectedBytes);
+        message.accept(writer);
+        writer.finish();
         writeLarge();
     }
 
@@ -331,7 +336,11 @@ final class RespConnection extends Connection {
             writeUnlessHeld(expectedBytes, false);
         }
         ByteBuf out = gathered;
-        if (out == null) {
+        if (expectedBytes >= Allocator.LARGE_BYTES && !(out instanceof CompositeByteBuf)) {
+            CompositeByteBuf parts = Unpooled.compositeBuffer(Integer.MAX_VALUE);
+            out = out == null ? parts : parts.addComponent(true, out);
+            gathered = out;
+        } else if (out == null) {
             out = channel().alloc().buffer(roomForMore(expectedBytes));
             gathered = out;
         }
@@ -457,6 +466,7 @@ final class RespConnection extends Connection {
 
     /** @param mayRefuse false if the command has run. Its error can then be the text of a script */
     private void written(RespWriter reply, boolean mayRefuse) {
+        reply.finish();
         replyError = reply.writtenError();
         encoded(reply.writtenBytes());
         if (mayRefuse && replyError != null && resendsPipeline(replyError)) {

@@ -187,8 +187,8 @@ final class RespServer extends PortContext {
      * @param memoryBytes the memory that it needs
      */
     @Nullable
-    String tooLarge(String what, boolean setsMany, long sizeBytes, long memoryBytes) {
-        long max = commandBytesMax(setsMany);
+    String tooLarge(String what, boolean mayExceedValue, long sizeBytes, long memoryBytes) {
+        long max = commandBytesMax(mayExceedValue);
         if (sizeBytes > max) {
             return "ERR " + what + " has " + sizeBytes + " bytes, but at most " + max
                     + " are allowed. The server's options --max-batch-bytes and --max-value-bytes set the limit. The"
@@ -200,10 +200,10 @@ final class RespServer extends PortContext {
         return memoryBytes > shareBytes() ? "ERR " + exceedsShare(what, memoryBytes) : null;
     }
 
-    /** The maximum size of a command. A transaction or {@code MSET} sets many keys, and may be larger. */
-    long commandBytesMax(boolean setsMany) {
+    /** The maximum size of a command. See {@link CommandDecoder#mayExceedValue}; a transaction may too. */
+    long commandBytesMax(boolean mayExceedValue) {
         long bytes = Math.max(limits().writeBytesMax(), limits().valueBytesMax()) + ARGUMENTS_BYTES;
-        return setsMany ? Math.max(bytes, 2L * limits().valueBytesMax()) : bytes;
+        return mayExceedValue ? Math.max(bytes, 2L * limits().valueBytesMax()) : bytes;
     }
 
     /** The memory that one command, one reply or one transaction may take. */

@@ -2,21 +2,35 @@ package dev.varve.server.resp;
 
 import dev.varve.redis.RespEncoder;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.CompositeByteBuf;
+import io.netty.buffer.Unpooled;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
-/** Encodes replies into the output of a connection. Not thread-safe. */
+/**
+ * Encodes replies into the output of a connection. The output for a large reply is a composite buffer, which refers to
+ * the values instead of copying them. Not thread-safe.
+ */
 final class RespWriter extends RespEncoder {
 
     private static final int ERROR_BYTES_MAX = 32;
 
+    /** A composite refers to values of this size, and gets other bytes in parts of about this size. */
+    private static final int PART_BYTES = 1 << 10;
+
     private final ByteBuf out;
+
+    /** Where short pieces go: the output itself, or the next part of a composite. */
+    private final ByteBuf next;
+
     private final int start;
 
     /** @param version3 whether the client has asked for RESP3 */
     RespWriter(ByteBuf out, boolean version3) {
         super(version3);
         this.out = out;
+        this.next = out instanceof CompositeByteBuf ? Unpooled.buffer() : out;
         this.start = out.writerIndex();
     }
 
@@ -40,11 +54,26 @@ final class RespWriter extends RespEncoder {
 
     @Override
     public void encoded(byte[] bytes) {
-        out.writeBytes(bytes);
+        if (out instanceof CompositeByteBuf parts && next.readableBytes() + bytes.length >= PART_BYTES) {
+            finish();
+            if (bytes.length >= PART_BYTES) {
+                parts.addComponent(true, Unpooled.wrappedBuffer(bytes));
+                return;
+            }
+        }
+        next.writeBytes(bytes);
+    }
+
+    /** Completes the output. It must be called after the reply. */
+    void finish() {
+        if (out instanceof CompositeByteBuf parts && next.isReadable()) {
+            parts.addComponent(true, Unpooled.wrappedBuffer(ByteBufUtil.getBytes(next)));
+            next.clear();
+        }
     }
 
     @Override
     protected void put(char character) {
-        out.writeByte(character);
+        next.writeByte(character);
     }
 }

@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class CommandDecoderTest {
 
-    private final CommandDecoder decoder = new CommandDecoder(8 << 20, 512 << 20);
+    private final CommandDecoder decoder = new CommandDecoder(8 << 20, 512 << 20, Long.MAX_VALUE);
 
     /** Decodes as a client with rights, whose commands get all the memory that they need. */
     private List<String> decode(ByteBuf in) throws ProtocolException {
@@ -124,7 +124,7 @@ class CommandDecoderTest {
         ByteBuf eleven = Unpooled.copiedBuffer("*11\r\n", ISO_8859_1);
         assertThatThrownBy(() -> decoder.decode(eleven, true)).hasMessage("unauthenticated multibulk length");
         ByteBuf large = Unpooled.copiedBuffer("*1\r\n$16385\r\n", ISO_8859_1);
-        assertThatThrownBy(() -> new CommandDecoder(8 << 20, 512 << 20).decode(large, true))
+        assertThatThrownBy(() -> new CommandDecoder(8 << 20, 512 << 20, Long.MAX_VALUE).decode(large, true))
                 .hasMessage("unauthenticated bulk length");
     }
 

@@ -2,6 +2,7 @@ package dev.varve.server.resp;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.server.Accounts;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.VarveServer;
@@ -79,6 +80,7 @@ abstract class WaitingFixture {
                 "unsent_bytes")) {
             awaitMetric("varve_" + name, 0);
         }
+        Accounts.awaitEmpty(server);
     }
 
     RedisSocket connect() throws IOException {

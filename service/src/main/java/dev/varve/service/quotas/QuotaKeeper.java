@@ -7,7 +7,6 @@ import dev.varve.commands.quotas.Quota;
 import dev.varve.commands.quotas.QuotaMeter;
 import dev.varve.commands.quotas.QuotaMeters;
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.HeapBudget;
 import dev.varve.commands.users.Users;
 import dev.varve.replication.node.Replica;
 import dev.varve.replication.node.ServedStore;
@@ -292,7 +291,6 @@ public final class QuotaKeeper implements AutoCloseable {
 
     /** Gives each meter a ledger, and each cache its table of reads. */
     private void adopt(QuotaMeters now) {
-        HeapBudget heap = HeapBudget.of(served.replica().store());
         long caches = now.all().stream().filter(meter -> meter.quota().evicts()).count();
         long shareBytes = environment.heapBytes() / READS_HEAP_DIVISOR / Math.max(1, caches);
         NavigableMap<byte[], Ledger> next = new TreeMap<>(Arrays::compareUnsigned);
@@ -306,11 +304,6 @@ public final class QuotaKeeper implements AutoCloseable {
                 meter.noteReadsIn(quota.evicts() ? new LastReads(bytes, () -> clock.getAsLong()) : null);
             }
         }
-        long readsBytes = now.all().stream()
-                .map(QuotaMeter::reads)
-                .mapToLong(reads -> reads == null ? 0 : reads.sizeBytes())
-                .sum();
-        heap.count(this, () -> readsBytes);
         ledgers = next;
         meters = now;
         readers.accept(now);

@@ -76,6 +76,26 @@ public final class Account implements AutoCloseable {
         return bytes == 0 || allocator.take(this, bytes, true);
     }
 
+    /** Lets the account hold at least so many bytes in all. It passes the accounts that wait if it holds some. */
+    public boolean tryHold(long bytes) {
+        if (bytes <= heldBytes) {
+            return true;
+        }
+        synchronized (allocator) {
+            return allocator.take(this, Math.max(0, bytes - heldBytes + creditBytes), heldBytes > 0);
+        }
+    }
+
+    /** Lets the account hold just so many bytes, by {@link #adopt} or {@link #release}. One thread at a time. */
+    public void settle(long bytes) {
+        long more = bytes - heldBytes;
+        if (more > 0) {
+            adopt(more);
+        } else {
+            release(-more);
+        }
+    }
+
     /** Counts memory that exists already, whether it fits or not. The caller must have a bound for it. */
     public void adopt(long bytes) {
         allocator.adopt(this, bytes);

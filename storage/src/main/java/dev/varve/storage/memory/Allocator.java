@@ -110,6 +110,11 @@ public final class Allocator {
         };
     }
 
+    /** Returns false for {@link #unlimited}. */
+    public boolean isLimited() {
+        return capacityBytes < UNLIMITED_BYTES / 2;
+    }
+
     /** Returns the most that requests and their work can hold together. */
     public long clientBytes() {
         return clientBytes;
