@@ -53,7 +53,7 @@ final class PendingCommand implements WriteCallback {
     /** More counters do not fit into the row of a request from a client. */
     private static final int REMEMBERED_COUNTERS_MAX = 16;
 
-    /** A write is copied when it is encoded, and once more into an entry of the log. */
+    /** A write is copied when it is encoded, and once more if its frames grow, are cut, or become a small entry. */
     static final int LOG_COPIES = 2;
 
     private final WriteSequencer sequencer;

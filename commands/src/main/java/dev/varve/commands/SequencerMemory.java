@@ -51,9 +51,6 @@ public final class SequencerMemory {
 
     final FairBudget large;
 
-    /** A larger message has a large value. Its copies count in {@link #large}. */
-    final long ordinaryBytesMax;
-
     final LockMemory lockMemory;
 
     /** For the keys of spanning writes in their homes: see {@link HomeMemory}. */
@@ -98,7 +95,6 @@ public final class SequencerMemory {
         this.commands = new FairBudget(limits.maxCommands(), limits.maxCommands() / 8);
         this.bytes = new FairBudget(limits.maxBytes(), limits.maxBytes() / 8);
         this.commandBytesMax = 2 * writeBytes;
-        this.ordinaryBytesMax = state.limits().hasLargeValues() ? writeBytes + writeBytes / 8 : Long.MAX_VALUE;
         long bytesMax = Math.min(limits.maxBytes(), state.heapBytes() / 8);
         long capacity = Math.max(Math.min(valueBytes, bytesMax), commandBytesMax);
         this.values = new FairBudget(capacity, capacity / 4);

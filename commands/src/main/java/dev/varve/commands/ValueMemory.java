@@ -66,16 +66,6 @@ final class ValueMemory {
     /** Whether {@link #granted} has commands, for callers that need not take the lock otherwise. */
     private volatile boolean hasGranted;
 
-    /** The bytes that {@link #count} has charged. */
-    @GuardedBy("node")
-    private long copiedBytes;
-
-    @GuardedBy("node")
-    private long largeCopiedBytes;
-
-    @GuardedBy("node")
-    private boolean closed;
-
     /** What one command holds. Guarded by the memory. */
     static final class Share {
 
@@ -336,60 +326,6 @@ final class ValueMemory {
                 }
                 shrink(share, 0);
             }
-        }
-    }
-
-    /** Counts copies that the log holds after their command may have been answered. Negative when it frees them. */
-    void count(long bytes) {
-        synchronized (node) {
-            if (closed) {
-                return;
-            }
-            if (Math.abs(bytes) > node.ordinaryBytesMax) {
-                largeCopiedBytes += bytes;
-                count(large, bytes);
-            } else {
-                copiedBytes += bytes;
-                count(budget, bytes);
-            }
-        }
-    }
-
-    private static void count(FairBudget holder, long bytes) {
-        if (bytes < 0) {
-            holder.release(Tenant.SYSTEM, -bytes);
-        } else {
-            holder.charge(Tenant.SYSTEM, bytes);
-        }
-    }
-
-    /** See {@link WriteSequencer#reserveLarge}. */
-    Runnable reserveLarge(long wanted, Runnable reserved) {
-        if (wanted <= node.ordinaryBytesMax) { // The heap was sized for many of these.
-            reserved.run();
-            return () -> {};
-        }
-        long bytes = Math.min(wanted, large.capacity());
-        synchronized (node) {
-            FairBudget.Waiter waiter = large.await(Tenant.SYSTEM, bytes, reserved);
-            return () -> {
-                synchronized (node) {
-                    if (!large.cancel(waiter)) {
-                        large.release(Tenant.SYSTEM, bytes);
-                    }
-                }
-            };
-        }
-    }
-
-    /** Stops counting copies, since a closed log does not report their end. */
-    void close() {
-        synchronized (node) {
-            if (!closed) {
-                count(budget, -copiedBytes);
-                count(large, -largeCopiedBytes);
-            }
-            closed = true;
         }
     }
 

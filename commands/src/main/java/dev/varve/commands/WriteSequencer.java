@@ -340,37 +340,9 @@ public final class WriteSequencer {
         return sweeper;
     }
 
-    /**
-     * Counts a copy of large writes that is on its way to another node, against the memory for values. So further large
-     * writes wait for a slow follower, and its backlog cannot fill the heap.
-     *
-     * @param bytes negative when the copy is freed. Only then may the call take the lock and answer commands
-     */
-    public void countCopy(long bytes) {
-        memory.count(bytes);
-        if (bytes < 0) {
-            act(settleWithLock());
-        }
-    }
-
-    /**
-     * Reserves the node's memory for a large command that is about to arrive.
-     *
-     * @param reserved may run under locks, so it must only pass the news on
-     * @return ends the reservation, or the wait for it. It must be run once, and may answer commands
-     */
-    public Runnable reserveLarge(long bytes, Runnable reserved) {
-        Runnable release = memory.reserveLarge(bytes, reserved);
-        return () -> {
-            release.run();
-            act(settleWithLock());
-        };
-    }
-
     /** Releases this suspended sequencer's share of the node. Proposed writes release theirs when they end. */
     public void leave() {
         memory.node().leave(spreading);
-        memory.close();
         act(settleWithLock());
     }
 

@@ -280,18 +280,4 @@ class LargeValuesTest {
         assertThat(answer.results).containsExactly(new Result(Result.Failure.RESULTS_TOO_LARGE, 4000, null));
         assertThat(log.applied(key(0))).isNotNull();
     }
-
-    @Test
-    void aLargeWriteWaitsUntilCopiesForFollowersAreFreed() {
-        sequencer.countCopy(19_000);
-        Answer large = submit(Commands.transact(new Operation.Append(key(0), key(0))));
-        Answer small = submit(Commands.put(key(1), key(1)));
-        coldReads.runAll();
-        log.commitAll();
-        assertThat(List.of(large.given, small.given)).containsExactly(false, true);
-
-        sequencer.countCopy(-19_000);
-        nothingIsLeftInFlight();
-        assertThat(large.committed).isPositive();
-    }
 }

@@ -138,18 +138,4 @@ class SequencerMemoryTest {
 
         assertThat(advanced[0]).isGreaterThanOrEqualTo(TimeUnit.SECONDS.toNanos(4));
     }
-
-    @Test
-    void aShardThatLeavesGivesBackTheCopiesOfItsLog() {
-        one.sequencer.countCopy(200_000);
-        Answer waiting = other.appendToLargeValue();
-        assertThat(node.values.waiting()).isOne();
-
-        one.sequencer.suspend(new StoreException(StoreException.Kind.CLOSED, "closed"));
-        one.sequencer.leave();
-        one.sequencer.countCopy(-200_000);
-        other.finish();
-
-        assertThat(waiting.committed).isPositive();
-    }
 }

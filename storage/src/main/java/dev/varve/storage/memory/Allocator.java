@@ -24,8 +24,8 @@ import java.util.concurrent.Executor;
  * ends when other work of the same purpose ends. The accounts of a purpose are served in order. Only one that wants
  * more than the sure part lets later ones pass, since these may hold what it waits for.
  *
- * <p>A limit must not stop all work of its purpose. So a lone account may exceed the part of transfers, of requests, or
- * of direct buffers. And the node's own work always goes on: its first account is served even beyond the capacity.
+ * <p>A limit must not stop all work of its purpose. So a lone account may exceed the part of transfers or of requests.
+ * And the node's own work always goes on: its first account is served even beyond the capacity.
  *
  * <p>The requests of other nodes have no part of the capacity, since two nodes that forward to each other would wait
  * for each other's memory. While they hold some, the other purposes get that much less, unless they hold little.
@@ -53,7 +53,6 @@ public final class Allocator {
     private final long requestBytes;
     private final long transferBytes;
     private final long peerBytes;
-    private final long directBytes;
     private final Executor wakeUps;
 
     @GuardedBy("this")
@@ -78,7 +77,6 @@ public final class Allocator {
         this.requestBytes = clientBytes * 4 / 9;
         this.transferBytes = heap / 16;
         this.peerBytes = heap / 4;
-        this.directBytes = heap / 3;
         this.wakeUps = wakeUps;
     }
 
@@ -106,7 +104,6 @@ public final class Allocator {
             case PEER -> peerBytes;
             case WORK -> clientBytes - requestBytes;
             case NODE -> capacityBytes - clientBytes;
-            case DIRECT -> directBytes;
         };
     }
 
@@ -221,7 +218,7 @@ public final class Allocator {
         long peers = usedBytes(Purpose.PEER);
         boolean besidePeers = clients + usedBytes(Purpose.NODE) + peers <= capacityBytes;
         return switch (account.purpose) {
-            case TRANSFER, PEER, DIRECT -> inPart || own == 0;
+            case TRANSFER, PEER -> inPart || own == 0;
             // Idle connections may hold a little for days, so a request counts as alone beside that.
             case REQUEST ->
                 inHeap && clients <= clientBytes && (own + bytes + peers <= requestBytes || own <= requestBytes / 4);

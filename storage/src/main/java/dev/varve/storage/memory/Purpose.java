@@ -11,7 +11,5 @@ public enum Purpose {
     /** What a read, a write or a script needs while it runs. It may use all that requests leave. */
     WORK,
     /** Raft, flushes and merges. They have a reserve that clients cannot take, and may use all that clients leave. */
-    NODE,
-    /** Buffers outside the heap. They have a counter and a limit of their own. */
-    DIRECT
+    NODE
 }

@@ -96,7 +96,6 @@ class AllocatorTest {
         holding(Purpose.WORK, 40);
         holding(Purpose.NODE, 24);
         holding(Purpose.NODE, 24);
-        holding(Purpose.DIRECT, 53);
         holding(Purpose.PEER, 40);
 
         for (Purpose purpose : Purpose.values()) {
