@@ -21,6 +21,7 @@ final class ReadMemory {
     // The current attempt.
     private @Nullable Account account;
     private long rowBytes;
+    private long storedBytes;
     private long paddingBytes;
     private long scratchBytes;
 
@@ -34,6 +35,7 @@ final class ReadMemory {
     /** Begins an attempt. One that has waited takes its amount at once, and returns false if that is gone again. */
     boolean begin() {
         rowBytes = 0;
+        storedBytes = 0;
         paddingBytes = 0;
         scratchBytes = 0;
         account = lackedBytes == 0 ? null : allocator.open(Purpose.WORK);
@@ -48,6 +50,12 @@ final class ReadMemory {
     /** The size of a reply that has the largest row so far; 0 if all rows were small. */
     long rowBytes() {
         return rowBytes;
+    }
+
+    /** Counts a large string. While it is read, it may also exist compressed. */
+    void countValue(long length) {
+        countArray(length);
+        storedBytes = Math.max(storedBytes, length);
     }
 
     /** Counts what the regions of a value or a part of a reply take beyond its length. */
@@ -71,7 +79,7 @@ final class ReadMemory {
      * @throws StoreException if the read may not wait
      */
     boolean tryHold(long partsBytes, long answerBytes) {
-        long arrayBytes = partsBytes + paddingBytes + Allocator.sizeOf(rowBytes);
+        long arrayBytes = partsBytes + paddingBytes + Allocator.sizeOf(Math.max(rowBytes, storedBytes));
         if (arrayBytes + scratchBytes < Allocator.LARGE_BYTES) {
             return true;
         }

@@ -222,7 +222,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         Stored found = read(key, chargedBytes);
         while (found != null && !found.isHead() && found.length() > chargedBytes && found.length() <= lengthMax) {
             chargedBytes = found.length(); // The index knows the length, so a large value is charged before it is read.
-            countArray(chargedBytes);
+            Objects.requireNonNull(memory).countValue(chargedBytes);
             valueBytes += (long) VALUE_BYTES + chargedBytes;
             requireMemory();
             valueBytes -= (long) VALUE_BYTES + chargedBytes;

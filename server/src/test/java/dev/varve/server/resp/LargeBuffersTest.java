@@ -50,6 +50,7 @@ class LargeBuffersTest extends WaitingFixture {
             RPUSH k VALUE      | LMOVE k l LEFT LEFT                       | VALUE
             XADD k 1-1 f VALUE | XRANGE k - +                              | *1 *2 1-1 *2 f VALUE
             XADD k 1-1 f VALUE | XREAD BLOCK 0 STREAMS k 0                 | *1 *2 k *1 *2 1-1 *2 f VALUE
+            SET k VALUE        | MGET k k                                  | *2 VALUE VALUE
             SET k VALUE        | GETDEL k                                  | VALUE
             SET k VALUE        | EVAL_RO return#redis.call('get','k') 0    | :300000
             PING               | EVAL return#string.rep('a',900000) 0      | :900000
