@@ -144,7 +144,7 @@ abstract class DownloadCases {
     void aStringAboveTheValueLimitIsStreamedBetweenWrites() throws IOException {
         int length = 65 * MIB;
         sparse("k", length);
-        assertThat(redis("MGET", "k")).startsWith("-ERR").contains("--max-value-bytes");
+        assertThat(redis("MGET", "k", "k", "k")).startsWith("-ERR").contains("--memory");
         try (RawClient client = slowRedis().send("INCR n\r\nGET k\r\nINCR n\r\n")) {
             assertThat(List.of(client.line(), client.line())).containsExactly(":1", "$" + length);
             assertThat(end(client, length)).isEqualTo("old");

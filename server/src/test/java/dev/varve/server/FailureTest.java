@@ -124,7 +124,7 @@ class FailureTest {
         assertThat(client.exchange(put("large", value)).status()).isEqualTo(200);
         try (RawClient holder = new RawClient(server.httpAddress());
                 RawClient other = new RawClient(server.httpAddress())) {
-            String body = head("PUT /put?key=a", "Content-Length: " + (8 << 20) + "\r\n") + "x";
+            String body = head("PUT /put?key=a", "Content-Length: " + SlowClientTest.EIGHT_REGIONS + "\r\n") + "x";
             holder.send(body);
             other.send(body);
             SlowClientTest.awaitMetric(server.httpAddress(), "varve_request_memory_bytes", 16 << 20);

@@ -85,7 +85,7 @@ class ReplacedStoreTest {
                 List<RawClient> holders = new ArrayList<>();
                 for (int i = 0; i < 2; i++) {
                     holders.add(new RawClient(ports.http().address())
-                            .send(head("PUT /put?key=a", "Content-Length: " + 8 * MIB + "\r\n"))
+                            .send(head("PUT /put?key=a", "Content-Length: " + SlowClientTest.EIGHT_REGIONS + "\r\n"))
                             .send(new byte[MIB]));
                 }
                 SlowClientTest.awaitMetric(ports.http().address(), "varve_request_memory_bytes", 16L * MIB);

@@ -34,6 +34,9 @@ class SlowClientTest {
 
     private static final int MIB = 1 << 20;
 
+    /** An array of this length takes 8 MiB with its header. */
+    static final int EIGHT_REGIONS = 8 * MIB - 16;
+
     @TempDir
     private Path directory = Path.of("");
 
@@ -137,7 +140,7 @@ class SlowClientTest {
     @Test
     void bodiesWaitForMemoryUntilTheirDeadlineOrUntilThereIsSome() throws IOException {
         VarveServer running = start(options().timeouts(timeouts()).requestMemoryBytes(16L * MIB));
-        String big = head("PUT /put?key=a", "Content-Length: " + 8 * MIB + "\r\n");
+        String big = head("PUT /put?key=a", "Content-Length: " + EIGHT_REGIONS + "\r\n");
         List<RawClient> holders = new ArrayList<>();
         for (int i = 0; i < 2; i++) {
             holders.add(new RawClient(running.httpAddress()).send(big).send(new byte[MIB]));
@@ -158,7 +161,7 @@ class SlowClientTest {
             // A closed connection releases its memory, so the next request in the queue continues.
             holders.get(0).close();
             assertThat(patient.answer().status()).isEqualTo(200);
-            assertThat(holders.get(1).send(new byte[7 * MIB]).answer().status()).isEqualTo(200);
+            assertThat(holders.get(1).send(new byte[EIGHT_REGIONS - MIB]).answer().status()).isEqualTo(200);
             holders.get(1).close();
         }
         awaitMetric(running, "varve_request_memory_bytes", 0);
@@ -171,7 +174,7 @@ class SlowClientTest {
         List<RawClient> silent = new ArrayList<>();
         for (int i = 0; i < 2; i++) {
             silent.add(new RawClient(running.httpAddress())
-                    .send(head("PUT /put?key=a", "Content-Length: " + 8 * MIB + "\r\n")));
+                    .send(head("PUT /put?key=a", "Content-Length: " + EIGHT_REGIONS + "\r\n")));
         }
         awaitMetric(running, "varve_request_memory_bytes", 16L * MIB);
         try (RawClient patient = new RawClient(running.httpAddress())) {
@@ -229,7 +232,7 @@ class SlowClientTest {
     @Test
     void smallRequestsDoNotWaitForLargeOnesThatStall() throws IOException {
         VarveServer running = startWithManualTime(options().timeouts(timeouts()).requestMemoryBytes(16L * MIB));
-        String big = head("PUT /put?key=a", "Content-Length: " + 8 * MIB + "\r\n");
+        String big = head("PUT /put?key=a", "Content-Length: " + EIGHT_REGIONS + "\r\n");
         List<RawClient> stalled = new ArrayList<>();
         for (int i = 0; i < 10; i++) {
             stalled.add(new RawClient(running.httpAddress()).send(big).send("x"));

@@ -111,8 +111,8 @@ public record ChunkedString(Rows rows) {
             throw new StoreException(
                     StoreException.Kind.TOO_LARGE,
                     "the command needs " + bytes + " bytes of a string in memory, the limit is " + bytesMax
-                            + " (--memory); read the string in parts, or with a single GET outside of scripts and"
-                            + " transactions");
+                            + " (at least --max-value-bytes, and it grows with --memory); read the string in parts, or"
+                            + " with a single GET outside of scripts and transactions");
         }
     }
 
