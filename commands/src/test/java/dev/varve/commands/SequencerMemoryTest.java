@@ -10,7 +10,6 @@ import dev.varve.commands.operations.ValueLimits;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.commands.users.User;
 import dev.varve.storage.Durability;
-import dev.varve.storage.StoreException;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;

@@ -161,7 +161,11 @@ class SlowClientTest {
             // A closed connection releases its memory, so the next request in the queue continues.
             holders.get(0).close();
             assertThat(patient.answer().status()).isEqualTo(200);
-            assertThat(holders.get(1).send(new byte[EIGHT_REGIONS - MIB]).answer().status()).isEqualTo(200);
+            assertThat(holders.get(1)
+                            .send(new byte[EIGHT_REGIONS - MIB])
+                            .answer()
+                            .status())
+                    .isEqualTo(200);
             holders.get(1).close();
         }
         awaitMetric(running, "varve_request_memory_bytes", 0);
