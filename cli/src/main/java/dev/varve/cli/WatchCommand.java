@@ -43,7 +43,7 @@ import picocli.CommandLine.Option;
                     + " on the next server of --url. If no server has the changes that it missed, it prints a deletion"
                     + " of the whole prefix and then all entries again.",
             "The lines have the form of GET /v1/watch. Those of entries have no revision. A collection has its type and"
-                    + " size in place of a value. A large string may have these too; 'varve get' prints its value."
+                    + " size in place of a value. So has a large string whose value is not available; 'varve get' prints it."
         })
 final class WatchCommand implements Callable<Integer> {
 
@@ -195,11 +195,15 @@ final class WatchCommand implements Callable<Integer> {
 
     private static LineReader open(VarveClient client, RequestTarget watch) {
         RequestTarget withTypes = watch.with(QueryParameters.TYPES, "true");
-        for (RequestTarget target : List.of(withTypes.with(QueryParameters.LARGE, "size"), withTypes)) {
+        for (RequestTarget target : List.of(
+                withTypes.with(QueryParameters.LARGE, "auto"),
+                withTypes.with(QueryParameters.LARGE, "size"),
+                withTypes)) {
             try {
                 return client.lines(target.text());
-            } catch (RefusedException e) { // An older server has no chunked strings, and perhaps no collections.
-                if (!e.code().equals(ErrorCode.UNKNOWN_PARAMETER.code())) {
+            } catch (RefusedException e) { // An older server lacks "auto", chunked strings, or even collections.
+                if (!e.code().equals(ErrorCode.UNKNOWN_PARAMETER.code())
+                        && !e.code().equals(ErrorCode.MALFORMED_PARAMETER.code())) {
                     throw e;
                 }
             }

@@ -167,6 +167,8 @@ public final class FakeServer implements AutoCloseable {
                 String next = watches.poll();
                 if (next == null) {
                     exchange.close();
+                } else if (next.endsWith("-parameter")) {
+                    answer(exchange, 400, problem(next));
                 } else {
                     boolean refused = !next.endsWith("\n");
                     answer(

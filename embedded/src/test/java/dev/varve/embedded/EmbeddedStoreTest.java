@@ -216,11 +216,56 @@ class EmbeddedStoreTest {
     }
 
     @Test
-    void changesHaveAChunkedStringOnlyAtItsRevisionAndWithinTheValueLimit() {
+    void changesHaveEachValueOfAnEditedString() {
+        List<String> written = new ArrayList<>();
+        storeSets();
+        for (int i = 0; i < 5; i++) {
+            storeAsServer(new Write().add(new Operation.WriteAt(LARGE, 100_000 - 20_000 * i, bytes("x"))));
+            written.add("100001 " + (i + 1));
+        }
+        try (EmbeddedStore store = open();
+                Changes changes = store.changes(0, key -> key[0] == 'l')) {
+            store.delete(LARGE);
+            store.compact();
+            List<String> seen = new ArrayList<>();
+            while (changes.next() && changes.changes().getFirst() instanceof Change.Put(var _, byte[] value)) {
+                seen.add(value.length + " "
+                        + new String(value, UTF_8).replace("\0", "").length());
+            }
+            assertThat(seen).isEqualTo(written);
+        }
+    }
+
+    @Test
+    void aPlainStoreShowsTheKeyOfAChunkedStringAndSaysWhoReadsIt() {
+        storeChunked("large", 100_000);
+        try (Store store = Store.open(CheckedStore.DIRECTORY, OPTIONS, machine.environment());
+                Changes changes = store.changes(0, key -> key[0] == 'l');
+                Cursor all = store.range(KeyRange.all())) {
+            assertThat(all.longValueAhead()).isZero();
+            assertThat(all.next()).isTrue();
+            assertThat(all.key()).isEqualTo(LARGE);
+            assertThat(changes.next()).isTrue();
+            for (Runnable read : List.<Runnable>of(
+                    all::value, changes::changes, () -> store.get(LARGE), () -> store.valueLength(LARGE))) {
+                assertThatThrownBy(read::run).hasMessageMatching("wrong-type: .* as an EmbeddedStore");
+            }
+            assertThat(all.next()).as("collections stay left out").isFalse();
+            store.delete(LARGE);
+            assertThat(changes.next()).isTrue();
+            assertThat(changes.changes()).singleElement().isInstanceOf(Change.Delete.class);
+        }
+    }
+
+    @Test
+    void changesEndAtAChunkedStringThatIsNoLongerKeptOrExceedsTheValueLimit() {
         storeChunked("large", 90_000);
         byte[] value = storeChunked("large", 100_000);
         System.arraycopy(LARGE, 0, value, 90_000 - LARGE.length, LARGE.length);
         storeChunked("larger", 300_000);
+        try (EmbeddedStore store = open()) {
+            store.flush();
+        }
         try (EmbeddedStore store = EmbeddedStore.open(
                         CheckedStore.DIRECTORY, OPTIONS.withMaxValueBytes(200_000), machine.environment());
                 Changes overtaken = store.changes(0, key -> key[0] == 'l')) {

@@ -189,7 +189,7 @@ public final class ParameterText {
     /** Returns whether a watch reports the size of a large string, and not its value. */
     public static boolean isSize(String name, String text) {
         if (!text.equals("size") && !text.equals("value")) {
-            throw malformed(name, text, "Give " + name + "=size or " + name + "=value.");
+            throw malformed(name, text, "Give " + name + "=value, " + name + "=size or " + name + "=auto.");
         }
         return text.equals("size");
     }

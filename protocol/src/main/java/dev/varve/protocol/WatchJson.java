@@ -51,8 +51,9 @@ public final class WatchJson {
 
     /** Returns the last line of a watch that cannot report the value of a large string in the next revision. */
     public static byte[] endAtLargeString(String revision) {
-        return line("{\"end\":{\"code\":\"compacted\",\"oldest\":\"" + revision + "\",\"detail\":\"A large string has"
-                + " changed again, or exceeds --max-value-bytes. Watch with large=size to get its size instead.\"}}\n");
+        return line("{\"end\":{\"code\":\"compacted\",\"oldest\":\"" + revision + "\",\"detail\":\"The value of a large"
+                + " string is no longer kept, or exceeds --max-value-bytes. Watch with large=auto or large=size to get"
+                + " its size instead.\"}}\n");
     }
 
     private static byte[] line(String json) {

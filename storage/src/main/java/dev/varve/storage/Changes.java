@@ -1,6 +1,7 @@
 package dev.varve.storage;
 
 import dev.varve.storage.engine.AppliedWrites;
+import dev.varve.storage.format.Attributes;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
@@ -301,12 +302,16 @@ public final class Changes implements AutoCloseable {
     /**
      * The changes of the current write, in their order. A key that holds a collection afterwards is reported as
      * deleted, since it has no value.
+     *
+     * @throws StoreException of the {@linkplain StoreException#isWrongType wrong type} if the write has changed a
+     *     chunked string, and the store is no {@code EmbeddedStore}. The reader can go on with the next write
      */
     public List<Change> changes() {
         List<Change> changes = new ArrayList<>(events.size());
         for (Event event : events) {
             switch (event) {
                 case Event.Plain plain -> changes.add(plain.change());
+                case Event.Head head when Attributes.isChunked(head.value()) -> throw StoreReader.unreadableString();
                 case Event.Head head -> changes.add(new Change.Delete(head.key()));
                 case Event.Message _ -> {}
             }

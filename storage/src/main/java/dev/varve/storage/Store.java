@@ -28,7 +28,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A store that a server has written may have keys that hold collections of Redis clients. Such a key has a revision
  * and can be replaced or deleted, but has no value. Reading its value throws an exception that
  * {@linkplain StoreException#isWrongType says so}. Cursors leave it out, and {@link Changes} reports it as deleted.
- * The same holds for a large string that a server has stored in chunks. Only an {@code EmbeddedStore} reads these.
+ *
+ * <p>Only an {@code EmbeddedStore} reads a large string that a server has stored in chunks. Here a cursor shows its key.
+ * Reading its value throws that exception, and so does {@link Changes#changes} for a write that has changed it.
  */
 // Some types are exported to the modules of the server and to tests only. Error Prone does not know @hidden on methods.
 @SuppressWarnings({"exports", "InvalidBlockTag"})

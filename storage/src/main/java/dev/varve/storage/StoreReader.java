@@ -7,12 +7,12 @@ import dev.varve.storage.engine.AppliedWrites;
 import dev.varve.storage.engine.KeySample;
 import dev.varve.storage.engine.LogCompactedException;
 import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.format.Attributes;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.KeyCache;
-import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -32,6 +32,9 @@ public final class StoreReader {
 
     /** Stands for the newest visible revision. */
     static final long NOW = Long.MAX_VALUE;
+
+    /** The chunked strings of one write in {@link Changes} may together have the size of this many largest ones. */
+    private static final long CHANGED_VALUES_MAX = 16;
 
     /** Hides no key. */
     static final Expired NONE = new Expired() {
@@ -63,10 +66,10 @@ public final class StoreReader {
     private final AtomicBoolean closed;
     private final StoredKeys newest = new StoredKeyReader(this, null);
 
-    /** Null if a chunked string has no value here, like a collection. The server reads its chunks by itself. */
+    /** Null if a chunked string cannot be read here. The server reads its chunks by itself. */
     private volatile @Nullable ChunkedStrings chunked;
 
-    /** The limit for the chunked strings of one write in {@link Changes}. */
+    /** The limit for a chunked string in {@link Changes}. */
     private volatile int changedBytesMax;
 
     /** @param closed true as soon as the store is being closed */
@@ -86,7 +89,7 @@ public final class StoreReader {
     /**
      * Makes point reads, cursors and changes show chunked strings like others. Must be called before these are used.
      *
-     * @param changedBytesMax the limit for the chunked strings of one write in {@link Changes}
+     * @param changedBytesMax the limit for a chunked string in {@link Changes}
      */
     public void assembleWith(ChunkedStrings strings, int changedBytesMax) {
         this.changedBytesMax = changedBytesMax;
@@ -177,12 +180,19 @@ public final class StoreReader {
     /** Returns the reader of a head's string, or throws if there is none. */
     private ChunkedStrings requireString(byte[] head) {
         ChunkedStrings strings = chunked;
-        if (strings == null || strings.length(head) < 0) {
+        if (strings == null && Attributes.isChunked(head)) {
+            throw unreadableString();
+        } else if (strings == null || strings.length(head) < 0) {
             throw StoreException.wrongType(
-                    "the key holds a collection, which has no single value; read it with a Redis client"
-                            + (strings == null ? ". If it is a large string, open the store as an EmbeddedStore" : ""));
+                    "the key holds a collection, which has no single value; read it with a Redis client");
         }
         return strings;
+    }
+
+    /** Returns the error of a plain store for the value of a chunked string. */
+    static StoreException unreadableString() {
+        return StoreException.wrongType(
+                "the key holds a large string that a server has stored in chunks; open the store as an EmbeddedStore");
     }
 
     /** Reads as of a revision that the caller keeps registered. */
@@ -203,7 +213,7 @@ public final class StoreReader {
     /**
      * Returns the changes of a write, with a put of the value in place of each chunked string.
      *
-     * @throws CompactedException if such a string has changed again, or if they exceed the limit
+     * @throws CompactedException if the value of such a string is no longer kept, or exceeds the limit
      */
     private List<Event> withValues(List<Event> events, long revision) {
         ChunkedStrings strings = chunked;
@@ -215,16 +225,18 @@ public final class StoreReader {
         for (int i = 0; i < events.size(); i++) {
             if (events.get(i) instanceof Event.Head(byte[] key, byte[] head) && strings.length(head) >= 0) {
                 bytes += strings.length(head);
-                try (StoreSnapshot now = register(NONE)) {
-                    Stored indexed = now.stored().find(key, false);
-                    if (indexed == null || indexed.revision() != revision || bytes > changedBytesMax) {
+                boolean fits = strings.length(head) <= changedBytesMax && bytes <= CHANGED_VALUES_MAX * changedBytesMax;
+                Snapshot past = snapshotOfEdit(revision);
+                try (Snapshot read = past == null ? register(NONE) : past) {
+                    Stored indexed = StoredKeys.of(read).find(key, false);
+                    if (indexed == null || indexed.revision() != revision || !fits) {
                         throw new CompactedException(
-                                "the log has only a part of a large string of revision " + revision + ", which has"
-                                        + " changed again or exceeds maxValueBytes; read the keys again",
+                                "the log has only a part of a large string of revision " + revision + ", whose value"
+                                        + " is no longer kept or exceeds maxValueBytes; read the keys again",
                                 revision,
                                 null);
                     }
-                    complete.set(i, new Event.Plain(new Change.Put(key, strings.read(now.stored(), key, head))));
+                    complete.set(i, new Event.Plain(new Change.Put(key, strings.read(StoredKeys.of(read), key, head))));
                 }
             }
         }
@@ -334,10 +346,7 @@ public final class StoreReader {
      */
     Cursor range(KeyRange range, Order order, long revision, boolean withValues, Expired expired) {
         RangeReader entries = entries(Frames.USER, range, order, revision, withValues, expired);
-        ChunkedStrings strings = chunked;
-        return strings == null
-                ? new StoreCursor(entries.withoutHeadsAbove(-1), RangeItem::value, this::requireOpen, this::failure)
-                : new AssemblingCursor(entries, this, strings, withValues);
+        return new AssemblingCursor(entries, this, chunked, withValues);
     }
 
     /** Walks all keys or rows of a range as of a registered revision. */
@@ -388,6 +397,25 @@ public final class StoreReader {
         return register(expired);
     }
 
+    /**
+     * Registers a past revision at which a chunked string was edited, and {@linkplain #holdEdits holds} it. Its reads
+     * hide no key that has expired.
+     *
+     * @return null if that revision is no longer kept, or not visible yet
+     */
+    public @Nullable Snapshot snapshotOfEdit(long revision) {
+        requireOpen();
+        holdEdits(revision);
+        return revision <= state.visibleRevision() && state.editHistory().register(revision)
+                ? new StoreSnapshot(this, revision, NONE, state::releaseSnapshot)
+                : null;
+    }
+
+    /** Keeps the edits of chunked strings from a revision on for ten more seconds, within a limit of 1 GiB of log. */
+    public void holdEdits(long revision) {
+        state.editHistory().hold(revision);
+    }
+
     StoreSnapshot register(Expired expired) {
         requireOpen();
         return new StoreSnapshot(this, state.openSnapshot(), expired, state::releaseSnapshot);
@@ -401,6 +429,9 @@ public final class StoreReader {
             throw new StoreException(
                     Kind.INVALID_ARGUMENT,
                     "the changes cannot begin behind revision " + after + ", since the last one is " + visible);
+        }
+        if (chunked != null) {
+            holdEdits(after);
         }
         AppliedWrites writes = state.writes();
         Changes changes =

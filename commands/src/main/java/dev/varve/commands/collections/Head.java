@@ -6,6 +6,7 @@ import dev.varve.commands.operations.StoredValue;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
+import dev.varve.storage.format.Attributes;
 import dev.varve.storage.format.VarInt;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -28,12 +29,9 @@ import org.jspecify.annotations.Nullable;
 public final class Head {
 
     /** No head of a chunked string is longer. So a reader that looks for strings can leave longer heads unread. */
-    public static final int CHUNKED_BYTES_MAX = 48;
+    public static final int CHUNKED_BYTES_MAX = Attributes.CHUNKED_BYTES_MAX;
 
     private static final byte VERSION = 1;
-    private static final byte END_OF_ATTRIBUTES = 0;
-    private static final byte TYPE_TAG = 1;
-    private static final byte CHUNKED_TYPE = 6;
     private static final byte LARGE = 0;
     private static final byte SMALL = 1;
     private static final byte PATCHED = 2;
@@ -71,11 +69,11 @@ public final class Head {
     private Head(byte[] stored) {
         ByteBuffer in = ByteBuffer.wrap(stored);
         int number = 0;
-        for (byte tag = in.get(); tag != END_OF_ATTRIBUTES; tag = in.get()) {
+        for (byte tag = in.get(); tag != Attributes.END; tag = in.get()) {
             int value = in.get();
-            number = tag == TYPE_TAG ? value : number;
+            number = tag == Attributes.TYPE_TAG ? value : number;
         }
-        KeyType found = number == CHUNKED_TYPE ? KeyType.STRING : KeyType.of(number);
+        KeyType found = number == Attributes.CHUNKED_TYPE ? KeyType.STRING : KeyType.of(number);
         if (found == null || number == 0 || in.get() != VERSION) {
             throw new IllegalArgumentException("its type or version is unknown");
         }
@@ -239,9 +237,9 @@ public final class Head {
             length += entry.sizeBytes();
         }
         ByteBuffer out = ByteBuffer.allocate(length);
-        out.put(TYPE_TAG)
-                .put(type == KeyType.STRING ? CHUNKED_TYPE : (byte) type.number())
-                .put(END_OF_ATTRIBUTES);
+        out.put(Attributes.TYPE_TAG)
+                .put(type == KeyType.STRING ? Attributes.CHUNKED_TYPE : (byte) type.number())
+                .put(Attributes.END);
         out.put(VERSION).putLong(generation);
         VarInt.put(out, count);
         VarInt.put(out, sizeBytes);

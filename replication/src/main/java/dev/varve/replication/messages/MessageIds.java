@@ -143,11 +143,17 @@ public final class MessageIds {
     /** Orders a node to make the replica of a shard from another replica that has its keys. */
     public static final int SHARD_SALVAGE = 122;
 
+    /** Reads a slice of a chunked string as of a past revision, for a watch. */
+    public static final int FEED_STRING = 123;
+
+    /** Makes a replica keep such revisions for a watch that is behind. */
+    public static final int FEED_HOLD = 124;
+
     /**
      * The highest number that a node answers, which it reports in its status. Nodes of 0.4.0 report {@link #PROGRESS},
      * but also answer the messages of shards up to {@link #SHARD_COMPARE}.
      */
-    public static final int NEWEST = SHARD_SALVAGE;
+    public static final int NEWEST = FEED_HOLD;
 
     /** The highest number that nodes answer that do not report one. */
     public static final int NEWEST_UNREPORTED = RELEASE;

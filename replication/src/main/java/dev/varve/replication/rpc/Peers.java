@@ -75,6 +75,11 @@ public final class Peers {
         return tasks;
     }
 
+    /** Returns the nodes with a replica of a shard. */
+    public List<String> replicas(int shard) {
+        return directory.replicas(shard);
+    }
+
     /** Returns the places for calls, which the locks of reads also take. */
     public CallPlaces places() {
         return places;

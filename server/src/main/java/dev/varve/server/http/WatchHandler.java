@@ -12,6 +12,7 @@ import dev.varve.server.net.Refusals;
 import dev.varve.service.Permission;
 import dev.varve.service.RevisionToken;
 import dev.varve.service.ServiceException;
+import dev.varve.service.watch.LargeStrings;
 import dev.varve.service.watch.Watch;
 import dev.varve.service.watch.WatchedWrite;
 import dev.varve.service.watch.Watcher;
@@ -58,7 +59,7 @@ final class WatchHandler implements Watcher {
     private final Request request;
     private final boolean fromNow;
     private final boolean withTypes;
-    private final boolean takesSizes;
+    private final LargeStrings largeStrings;
     private final long heartbeatNanos;
 
     /** Null until the watch begins, and after its end. */
@@ -91,13 +92,13 @@ final class WatchHandler implements Watcher {
             Request request,
             boolean fromNow,
             boolean withTypes,
-            boolean takesSizes,
+            LargeStrings largeStrings,
             long heartbeatNanos) {
         this.connection = connection;
         this.request = request;
         this.fromNow = fromNow;
         this.withTypes = withTypes;
-        this.takesSizes = takesSizes;
+        this.largeStrings = largeStrings;
         this.heartbeatNanos = heartbeatNanos;
     }
 
@@ -107,12 +108,11 @@ final class WatchHandler implements Watcher {
         String text = parameters.query().optionalText(QueryParameters.HEARTBEAT);
         Duration heartbeat = text == null ? HEARTBEAT : ParameterText.heartbeat(QueryParameters.HEARTBEAT, text);
         boolean withTypes = parameters.flag(QueryParameters.TYPES);
-        String large = parameters.query().optionalText(QueryParameters.LARGE);
-        boolean takesSizes = large != null && ParameterText.isSize(QueryParameters.LARGE, large);
+        LargeStrings largeStrings = largeStrings(parameters.query().optionalText(QueryParameters.LARGE));
         long deadline = parameters.deadlineNanos();
         return (connection, request, body) -> {
             WatchHandler handler =
-                    new WatchHandler(connection, request, after == null, withTypes, takesSizes, heartbeat.toNanos());
+                    new WatchHandler(connection, request, after == null, withTypes, largeStrings, heartbeat.toNanos());
             if (!connection.reader().growLease(WatchPiece.BYTES_MAX)) {
                 connection.fail(
                         request,
@@ -124,6 +124,15 @@ final class WatchHandler implements Watcher {
             }
             connection.server().watches().open(request.caller(), prefix, after, deadline, handler);
         };
+    }
+
+    private static LargeStrings largeStrings(@Nullable String text) {
+        if ("auto".equals(text)) {
+            return LargeStrings.VALUE_OR_SIZE;
+        }
+        return text != null && ParameterText.isSize(QueryParameters.LARGE, text)
+                ? LargeStrings.SIZE
+                : LargeStrings.VALUE;
     }
 
     // ---- Called by the service ----
@@ -144,8 +153,8 @@ final class WatchHandler implements Watcher {
     }
 
     @Override
-    public boolean takesSizes() {
-        return takesSizes;
+    public LargeStrings largeStrings() {
+        return largeStrings;
     }
 
     @Override
@@ -471,6 +480,7 @@ final class WatchHandler implements Watcher {
             try {
                 open.checkRights();
                 open.checkLeader(now);
+                open.holdValues(now);
             } catch (ServiceException e) {
                 failed(e);
                 return;

@@ -63,6 +63,7 @@ public final class ShardLogs {
     /** The questions of clients, and the answers that they have not read yet. */
     private final FairBudget underWay = new FairBudget(16 << 20, 4 << 20);
 
+    private final PastStrings pastStrings = new PastStrings(this);
     private final AtomicBoolean sweeps = new AtomicBoolean();
     private volatile boolean sharded;
 
@@ -80,6 +81,7 @@ public final class ShardLogs {
         if (host != null) {
             PageCall.PAGE.serve(host, (replica, request) -> PageCall.answer(this, replica, request));
             ShardRevisions.REVISION.serve(host, (replica, after) -> ShardRevisions.answer(this, replica, after));
+            pastStrings.serve(host);
         }
     }
 
@@ -89,6 +91,10 @@ public final class ShardLogs {
 
     public ReadPool pool() {
         return pool;
+    }
+
+    public PastStrings pastStrings() {
+        return pastStrings;
     }
 
     public Peers peers() {

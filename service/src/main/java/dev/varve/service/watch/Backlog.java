@@ -19,6 +19,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -29,7 +30,7 @@ import org.jspecify.annotations.Nullable;
  * {@link MergedWatch}, which only notes where a large write is. That is read again when its turn has come, record by
  * record. One thread at a time uses a backlog.
  *
- * <p>A line that has begun cannot be taken back. So the {@link ChunkedValues} of a write are read before its first
+ * <p>A line that has begun cannot be taken back. So the {@link ChunkedValues} of a write are prepared before its first
  * change is handed out. A write of several records is scanned for chunked strings first.
  */
 final class Backlog implements AutoCloseable {
@@ -66,7 +67,15 @@ final class Backlog implements AutoCloseable {
     /** The chunked strings of the next or current write; null if it needs none. */
     private @Nullable ChunkedValues values;
 
-    /** The memory for a record of that write. */
+    /** The changes of its current record that were not handed out yet, since they wait for their values. */
+    private final Deque<Event> untaken = new ArrayDeque<>();
+
+    private long untakenRevision;
+
+    /** The shards whose logs were read. Any thread may read this set. */
+    private final Set<Integer> shards = ConcurrentHashMap.newKeySet();
+
+    /** The memory for a record of the write with {@link #values}. */
     private long recordBytes;
 
     /** Null until the log of a shard is read. */
@@ -97,11 +106,16 @@ final class Backlog implements AutoCloseable {
 
     /** The commit revision up to which everything was handed out. */
     long position() {
-        return position;
+        return untaken.isEmpty() ? position : Math.min(position, untakenRevision - 1);
     }
 
     boolean isWithinWrite() {
-        return withinWrite;
+        return withinWrite || !untaken.isEmpty();
+    }
+
+    /** Returns the shards whose logs were read. After a split or merge, they may no longer have the keys. */
+    Set<Integer> shards() {
+        return shards;
     }
 
     /** Returns the feed of the root if it is the only one. */
@@ -113,7 +127,9 @@ final class Backlog implements AutoCloseable {
     /** See {@link Watch#bytesAhead}. */
     int bytesAhead() {
         ShardFeed root = root();
-        if (root == null) {
+        if (!untaken.isEmpty()) {
+            return 0;
+        } else if (root == null) {
             search();
             searched = true;
         } else if (values == null) {
@@ -135,12 +151,14 @@ final class Backlog implements AutoCloseable {
     @Nullable
     WatchedWrite next() {
         ShardFeed root = root();
-        if (root == null && !searched) {
+        if (root == null && !searched && untaken.isEmpty()) {
             search();
         }
         searched = false;
         if (values != null && !prepare(values)) {
             return null;
+        } else if (values != null && !untaken.isEmpty()) {
+            return take(values);
         } else if (root != null) {
             return nextOf(root);
         }
@@ -167,10 +185,19 @@ final class Backlog implements AutoCloseable {
         return null;
     }
 
-    private WatchedWrite handOut(long revision, List<Event> events) {
-        List<Event> complete = values == null ? events : values.insertInto(events);
-        values = withinWrite ? values : null;
-        return new WatchedWrite(revision, complete, withinWrite);
+    private @Nullable WatchedWrite handOut(long revision, List<Event> events) {
+        if (values == null) {
+            return new WatchedWrite(revision, events, withinWrite);
+        }
+        untaken.addAll(events);
+        untakenRevision = revision;
+        return take(values);
+    }
+
+    private @Nullable WatchedWrite take(ChunkedValues prepared) {
+        List<Event> events = prepared.take(untaken);
+        values = isWithinWrite() ? prepared : null;
+        return events == null ? null : new WatchedWrite(untakenRevision, events, isWithinWrite());
     }
 
     // ---- Preparing the values of chunked strings ----
@@ -200,7 +227,7 @@ final class Backlog implements AutoCloseable {
                 if (part.events() == null) {
                     unscanned.add(part);
                 } else {
-                    values.note(part.events(), part.revision());
+                    values.note(part.events(), part);
                 }
             }
         }
@@ -213,7 +240,7 @@ final class Backlog implements AutoCloseable {
         if (part == null) {
             return wanted.fetch();
         }
-        wanted.note(Objects.requireNonNullElse(nextOfLarge(unscanned), List.of()), part.revision());
+        wanted.note(Objects.requireNonNullElse(nextOfLarge(unscanned), List.of()), part);
         return false;
     }
 
@@ -286,6 +313,7 @@ final class Backlog implements AutoCloseable {
     private boolean read(ShardFeed feed, MergedWatch merged) {
         boolean read = feed.next(found);
         List<Event> events = found.take();
+        shards.add(feed.shard());
         if (!events.isEmpty()) {
             long bytes = bytes(feed, events);
             long bytesMax = Math.max(mergeBytes, WatchedWrite.BYTES_MAX)

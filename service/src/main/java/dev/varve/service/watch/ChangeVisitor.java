@@ -10,7 +10,7 @@ public interface ChangeVisitor {
     void put(byte[] key, byte[] value);
 
     /**
-     * A collection was created or changed; or a chunked string, if the watcher {@linkplain Watcher#takesSizes takes
+     * A collection was created or changed; or a chunked string, if the watcher {@linkplain Watcher#largeStrings takes
      * its size}.
      *
      * @param size the number of its members or bytes afterwards

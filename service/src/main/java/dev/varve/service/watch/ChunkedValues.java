@@ -5,11 +5,17 @@ import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;
+import dev.varve.service.feeds.PastStrings;
+import dev.varve.service.feeds.PastStrings.Wanted;
+import dev.varve.service.watch.MergedWatch.Part;
+import dev.varve.service.watch.MergedWatch.Source;
 import dev.varve.storage.Change;
 import dev.varve.storage.Event;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -17,31 +23,54 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The values of the chunked strings that one write has changed. The log has only the changed chunks, so the keys are
- * read as a client would read them, wherever they are now. A value counts only if its key still has the revision of
- * the write.
+ * The values of the chunked strings that one write has changed. The log has only the changed chunks, so a value comes
+ * from the first of these that has it:
  *
- * <p>Thread safety: a {@link Backlog} notes the keys and later takes the values. In between, the reads run on the
- * thread of the watcher.
+ * <ol>
+ *   <li>the replica on this node, as of the write's revision;
+ *   <li>another replica, as of that revision;
+ *   <li>the key as a client would read it now, if it still has that revision.
+ * </ol>
+ *
+ * <p>Strings that fit into the limit together are read before the line begins. Otherwise they are <em>streamed</em>:
+ * each shard first confirms that it has the revision, and each string is read when its turn in the line has come.
+ *
+ * <p>Thread safety: a {@link Backlog} notes the keys and takes the values. While {@link #isReading}, only the thread of
+ * the watcher uses them.
  */
 final class ChunkedValues {
 
     /** A read may ask for this much memory besides its value. */
     private static final int READ_BYTES = 64 << 10;
 
+    /** Replicas that do not answer, as during a move or restart, are asked at most this often for one value. */
+    private static final int ATTEMPTS_MAX = 40;
+
+    private static final byte[] NO_KEY = {};
+
     private final Watch watch;
+    private final PastStrings past;
     private final long commitRevision;
-    private final long bytesMax;
-    private final Deque<Read> unread = new ArrayDeque<>();
-    private final Map<byte[], byte[]> values = new TreeMap<>(Arrays::compareUnsigned);
+    private final int bytesMax;
+
+    /** The revision of the write in each shard in which it has a chunked string. */
+    private final Map<Source, Long> revisions = new HashMap<>();
+
+    private final Deque<Wanted> unread = new ArrayDeque<>();
+
+    /** The results that were not taken yet. Null stands for a value that is not available. */
+    private final Map<byte[], byte @Nullable []> values = new TreeMap<>(Arrays::compareUnsigned);
+
     private long bytes;
+    private int longestBytes;
     private boolean started;
     private volatile boolean reading;
     private volatile @Nullable ServiceException failure;
 
-    /** @param bytesMax the limit for all values together */
-    ChunkedValues(Watch watch, long commitRevision, long bytesMax) {
+    /** @param bytesMax the limit for one value, and for those that are in memory together */
+    ChunkedValues(Watch watch, PastStrings past, long commitRevision, int bytesMax) {
         this.watch = watch;
+        this.past = past;
         this.commitRevision = commitRevision;
         this.bytesMax = bytesMax;
     }
@@ -49,40 +78,52 @@ final class ChunkedValues {
     /** Returns whether some of these changes concern a chunked string. */
     static boolean areIn(List<Event> events) {
         for (int i = 0; i < events.size(); i++) {
-            if (events.get(i) instanceof Event.Head head && isChunked(head)) {
+            if (events.get(i) instanceof Event.Head head && length(head) >= 0) {
                 return true;
             }
         }
         return false;
     }
 
-    private static boolean isChunked(Event.Head head) {
-        return head.value().length <= Head.CHUNKED_BYTES_MAX
-                && Head.decode(head.value()).isChunked();
+    /** Returns the length of a chunked string, or -1 for a collection. */
+    private static int length(Event.Head event) {
+        Head head = event.value().length <= Head.CHUNKED_BYTES_MAX ? Head.decode(event.value()) : null;
+        return head != null && head.isChunked() ? (int) head.size() : -1;
     }
 
     /**
-     * Notes the chunked strings among some changes of the write.
+     * Notes the chunked strings among some changes of a part of the write.
      *
-     * @param revision the revision of the write in their shard
-     * @throws ServiceException of kind {@code COMPACTED} if the strings exceed the limit
+     * @throws ServiceException of kind {@code COMPACTED} if a string exceeds the limit
      */
-    void note(List<Event> events, long revision) {
+    void note(List<Event> events, Part part) {
         for (Event event : events) {
-            if (event instanceof Event.Head head && isChunked(head)) {
-                long length = Head.decode(head.value()).size();
-                bytes += length;
-                if (bytes > bytesMax) {
-                    throw missed();
-                }
-                unread.add(new Read(head.key(), length, revision));
+            if (event instanceof Event.Head head) {
+                note(head.key(), length(head), part);
             }
         }
     }
 
-    /** Returns the length of all noted strings. */
+    private void note(byte[] key, int length, Part part) {
+        if (length > bytesMax && !watch.mayTakeSizes()) {
+            throw missed();
+        } else if (length >= 0 && length <= bytesMax) {
+            revisions.put(part.source(), part.revision());
+            bytes += length;
+            longestBytes = Math.max(longestBytes, length);
+            if (!isStreamed()) {
+                unread.add(new Wanted(part.source().shard(), part.revision(), key, length));
+            }
+        }
+    }
+
+    private boolean isStreamed() {
+        return bytes > bytesMax;
+    }
+
+    /** Returns the memory for the noted strings. */
     long bytes() {
-        return bytes;
+        return isStreamed() ? longestBytes : bytes;
     }
 
     /** Returns whether the values take memory. */
@@ -90,70 +131,135 @@ final class ChunkedValues {
         return started;
     }
 
-    /** Returns whether the reads are under way. Their end wakes the watch. */
+    /** Returns whether a value is being read elsewhere. The end of that wakes the watch. */
     boolean isReading() {
         return reading;
     }
 
     /**
-     * Returns whether all values are at hand. The first call starts to read them.
+     * Reads what the next changes need, and returns whether that is at hand. May wait for the disk.
      *
      * @throws ServiceException of kind {@code COMPACTED} if a value is gone, or the failure of a read
      */
     boolean fetch() {
-        if (!started && !unread.isEmpty()) {
-            started = true;
-            reading = true;
-            watch.later(this::readNext);
+        if (!started && isStreamed()) {
+            unread.clear();
+            revisions.forEach((source, revision) -> unread.add(new Wanted(source.shard(), revision, NO_KEY, 0)));
         }
-        boolean ended = !reading;
-        ServiceException failed = failure;
-        if (failed != null) {
-            throw failed;
+        started |= !unread.isEmpty();
+        while (!reading) {
+            ServiceException failed = failure;
+            if (failed != null) {
+                throw failed;
+            }
+            Wanted next = unread.poll();
+            if (next == null) {
+                return true;
+            }
+            byte[] value = past.readHere(next);
+            if (value == null) {
+                reading = true;
+                watch.later(new Read(next)::begin);
+                return false;
+            }
+            values.put(next.key(), value);
         }
-        return ended;
+        return false;
     }
 
-    private void readNext() {
-        Read read = failure == null ? unread.poll() : null;
-        if (read == null) {
-            reading = false;
-            watch.wake();
-        } else {
-            watch.read(List.of(new Operation.Revision(read.key), new Operation.Get(read.key)), read);
+    /**
+     * Removes the first changes from a queue, and returns them with a put of the value in place of each chunked string.
+     * They have at most one streamed string. May wait for the disk.
+     *
+     * @return null if the first one must wait for its value
+     */
+    @Nullable
+    List<Event> take(Deque<Event> changes) {
+        List<Event> taken = new ArrayList<>(changes.size());
+        while (!changes.isEmpty()) {
+            if (!(changes.getFirst() instanceof Event.Head head) || length(head) < 0 || length(head) > bytesMax) {
+                taken.add(changes.removeFirst());
+                continue;
+            }
+            if (isStreamed() && !values.containsKey(head.key())) {
+                if (!taken.isEmpty()) {
+                    break;
+                }
+                unread.add(wanted(head));
+                if (!fetch()) {
+                    return null;
+                }
+            }
+            changes.removeFirst();
+            byte[] value = isStreamed() ? values.remove(head.key()) : values.get(head.key());
+            taken.add(value == null ? head : new Event.Plain(new Change.Put(head.key(), value)));
         }
+        return taken;
     }
 
-    /** Returns the changes with a put of the value in place of each chunked string. */
-    List<Event> insertInto(List<Event> events) {
-        return values.isEmpty() ? events : events.stream().map(this::withValue).toList();
-    }
-
-    private Event withValue(Event event) {
-        if (event instanceof Event.Head head) {
-            byte[] value = values.get(head.key());
-            return value == null ? event : new Event.Plain(new Change.Put(head.key(), value));
-        }
-        return event;
+    private Wanted wanted(Event.Head head) {
+        return revisions.entrySet().stream()
+                .filter(each -> each.getKey().keys().contains(head.key()))
+                .map(each -> new Wanted(each.getKey().shard(), each.getValue(), head.key(), length(head)))
+                .findFirst()
+                .orElseThrow();
     }
 
     private ServiceException missed() {
         watch.missValue();
         return ServiceException.compacted(
-                "a large string has changed again, or exceeds the value limit", commitRevision);
+                "the value of a large string is no longer kept, or exceeds the value limit", commitRevision);
     }
 
-    /** The read of one key, within the memory that the watch has reserved. */
+    /** Reads a value that the replica on this node lacks, within the memory that the watch has reserved. */
     private final class Read implements ResultsReader {
 
-        private final byte[] key;
-        private final long length;
-        private final long revision;
+        private final Wanted wanted;
+        private int attemptsLeft = watch.hasShards() ? ATTEMPTS_MAX : 0;
 
-        Read(byte[] key, long length, long revision) {
-            this.key = key;
-            this.length = length;
-            this.revision = revision;
+        Read(Wanted wanted) {
+            this.wanted = wanted;
+        }
+
+        void begin() {
+            if (watch.isClosed()) {
+                return;
+            } else if (attemptsLeft == 0) {
+                readNow();
+                return;
+            }
+            var _ = past.fetch(watch.tenant(), wanted)
+                    .whenComplete((value, refusal) -> watch.later(() -> {
+                        if (refusal == null) {
+                            end(value);
+                        } else {
+                            attemptsLeft = PastStrings.isGone(refusal) ? 0 : attemptsLeft - 1;
+                            readNow();
+                        }
+                    }));
+        }
+
+        private void readNow() {
+            if (wanted.key().length == 0) {
+                tryAgain();
+            } else {
+                watch.read(List.of(new Operation.Revision(wanted.key()), new Operation.Get(wanted.key())), this);
+            }
+        }
+
+        private void tryAgain() {
+            if (attemptsLeft > 0) {
+                watch.later(this::begin);
+            } else {
+                failure = watch.mayTakeSizes() ? null : missed();
+                end(null);
+            }
+        }
+
+        private void end(byte @Nullable [] value) {
+            values.put(wanted.key(), value);
+            reading = false;
+            watch.later(watch::wake);
         }
 
         @Override
@@ -163,7 +269,7 @@ final class ChunkedValues {
 
         @Override
         public long memoryFor(int valueBytes) {
-            if (valueBytes > 2 * length + READ_BYTES) {
+            if (valueBytes > 2L * wanted.length() + READ_BYTES) {
                 throw new ServiceException(ServiceException.Kind.TOO_LARGE, "the string has grown since the write");
             }
             return 0;
@@ -177,21 +283,22 @@ final class ChunkedValues {
         @Override
         public void results(List<Result> results) {
             byte[] value = results.getLast().value();
-            if (value != null && results.getFirst().number() == revision) {
-                values.put(key, value);
+            if (value != null && results.getFirst().number() == wanted.revision()) {
+                end(value);
             } else {
-                failure = missed();
+                tryAgain();
             }
-            watch.later(ChunkedValues.this::readNext);
         }
 
         @Override
         public void failed(ServiceException cause) {
-            failure = switch (cause.kind()) {
-                case TOO_LARGE, CORRUPTION, READ_FAILED -> missed(); // Another attempt would fail as well.
-                default -> cause;
-            };
-            readNext();
+            switch (cause.kind()) {
+                case TOO_LARGE, CORRUPTION, READ_FAILED -> tryAgain(); // Only a past revision can still help.
+                default -> {
+                    failure = cause;
+                    end(null);
+                }
+            }
         }
     }
 }

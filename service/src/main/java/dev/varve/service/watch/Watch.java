@@ -11,7 +11,9 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,20 +29,34 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Watch {
 
+    /** A watch that is behind renews its hold on the edits of chunked strings at this interval. */
+    private static final long HOLD_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    /** A client that takes no line for this time holds nothing, so that the store can free space. */
+    private static final long STALL_NANOS_MAX = TimeUnit.MINUTES.toNanos(5);
+
     private final Watches all;
     private final Watcher watcher;
     private final byte[] prefix;
     private final KeyRange keys;
     private final Tenant tenant;
     private final long openedNanos;
-    private final boolean takesSizes;
+    private final LargeStrings largeStrings;
     private volatile boolean missedValue;
+
+    /** When this watch has last held its position, and where that was. */
+    private long heldNanos;
+
+    private long heldPosition = -1;
+
+    /** Since when the held position has stayed the same. */
+    private long stalledNanos;
 
     /** Also used by the thread that calls {@link #next}. */
     private volatile Caller caller;
 
     /** Everything up to this revision was reported. */
-    private long position;
+    private volatile long position;
 
     private State state = State.BEHIND;
 
@@ -65,7 +81,7 @@ public final class Watch {
     private long earlyBytes;
 
     /** Reads the log while this watch is behind. */
-    private @Nullable Backlog backlog;
+    private volatile @Nullable Backlog backlog;
 
     private enum State {
         /** It reads the log by itself. */
@@ -86,7 +102,8 @@ public final class Watch {
         this.position = position;
         this.readsFirst = readsFirst;
         this.openedNanos = watcher.nowNanos();
-        this.takesSizes = watcher.takesSizes();
+        this.largeStrings = watcher.largeStrings();
+        this.heldNanos = openedNanos - HOLD_NANOS;
     }
 
     byte[] prefix() {
@@ -236,11 +253,39 @@ public final class Watch {
     // ---- Chunked strings ----
 
     boolean takesSizes() {
-        return takesSizes;
+        return largeStrings == LargeStrings.SIZE;
+    }
+
+    /** Returns whether the client takes the size of a string whose value is not available. */
+    boolean mayTakeSizes() {
+        return largeStrings != LargeStrings.VALUE;
+    }
+
+    boolean hasShards() {
+        return all.logs().isSharded();
+    }
+
+    boolean isClosed() {
+        return state == State.CLOSED;
     }
 
     ChunkedValues valuesOf(long revision) {
-        return new ChunkedValues(this, revision, all.valueBytesMax());
+        return new ChunkedValues(this, all.logs().pastStrings(), revision, all.valueBytesMax());
+    }
+
+    /** Makes the stores keep the values that this watch has yet to report. Must be called several times a second. */
+    public void holdValues(long nowNanos) {
+        if (state == State.KEEPS_UP || takesSizes() || nowNanos - heldNanos < HOLD_NANOS) {
+            return;
+        }
+        long reported = position;
+        stalledNanos = reported == heldPosition ? stalledNanos : nowNanos;
+        heldPosition = reported;
+        heldNanos = nowNanos;
+        if (nowNanos - stalledNanos < STALL_NANOS_MAX) {
+            Backlog reader = backlog;
+            all.hold(keys, reader == null ? Set.of() : reader.shards(), reported);
+        }
     }
 
     /** Reads keys with the rights of the client, unless the watch has ended. */
@@ -279,7 +324,7 @@ public final class Watch {
                 leave();
             }
         } else if (state == State.KEEPS_UP && write.revision() > position) {
-            boolean isReady = write.bytes() <= WatchedWrite.BYTES_MAX && (takesSizes || !write.hasChunked());
+            boolean isReady = write.bytes() <= WatchedWrite.BYTES_MAX && (takesSizes() || !write.hasChunked());
             if (isReady && isAllowed() && watcher.changed(write)) {
                 position = write.revision();
                 return true;

@@ -373,6 +373,8 @@ final class WatchFeeder implements AutoCloseable {
         }
         if (events.isEmpty()) {
             return;
+        } else if (ChunkedValues.areIn(events)) { // Only a watch that is behind makes the stores keep the values.
+            group.watches().stream().filter(watch -> !watch.takesSizes()).forEach(watch -> leave(watch, revision));
         }
         MergedWatch merge = unsettled.computeIfAbsent(group, absent -> new MergedWatch(group.from, GROUP_BYTES_MAX));
         long bytes = WatchedWrite.bytes(events);

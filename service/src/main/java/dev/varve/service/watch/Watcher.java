@@ -17,9 +17,9 @@ public interface Watcher {
     /** The time on the ticker of the server. */
     long nowNanos();
 
-    /** Returns whether the client takes the size of a chunked string in place of its value. */
-    default boolean takesSizes() {
-        return false;
+    /** Returns what the client takes for a chunked string. */
+    default LargeStrings largeStrings() {
+        return LargeStrings.VALUE;
     }
 
     /** The watch cannot begin. */

@@ -2,6 +2,7 @@ package dev.varve.service.watch;
 
 import dev.varve.commands.Consistency;
 import dev.varve.commands.operations.Operation;
+import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.replication.node.ServedStore;
 import dev.varve.service.Caller;
@@ -20,9 +21,11 @@ import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -199,7 +202,17 @@ public final class Watches implements AutoCloseable {
         return new Backlog(logs, unsettled, watch, wake);
     }
 
-    /** Returns the limit for the chunked strings of one line. */
+    ShardLogs logs() {
+        return logs;
+    }
+
+    /** Holds a position in the present shards of some keys, and in the shards whose logs a watch has read. */
+    void hold(KeyRange keys, Set<Integer> read, long position) {
+        Stream.concat(read.stream(), logs.shardsIn(keys).stream().map(Descriptor::id))
+                .forEach(shard -> logs.pastStrings().hold(shard, position));
+    }
+
+    /** Returns the limit for a chunked string. */
     int valueBytesMax() {
         return SizeLimits.of(store()).valueBytesMax();
     }

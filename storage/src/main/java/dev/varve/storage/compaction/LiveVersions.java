@@ -7,7 +7,7 @@ import java.util.Arrays;
  * Decides which entries are live, for entries that arrive in index order. These are live:
  *
  * <ul>
- * <li>entries that are not visible yet;
+ * <li>entries that are not visible yet, or that belong to the kept history;
  * <li>for each registered revision the newest entry of a key that it sees, unless it sees a range tombstone that hides
  * the entry.
  * </ul>
@@ -17,6 +17,7 @@ import java.util.Arrays;
 public final class LiveVersions {
 
     private final long visible;
+    private final long historyFrom;
     private final long[] registered;
     private final RangeTombstones ranges;
     private final Depths depths;
@@ -56,7 +57,13 @@ public final class LiveVersions {
      * @param depths tells where older versions may be that a tombstone must still hide
      */
     public LiveVersions(long visible, long[] registered, RangeTombstones ranges, Depths depths) {
+        this(visible, visible, registered, ranges, depths);
+    }
+
+    /** @param historyFrom a registered revision, not above {@code visible}, from which every revision stays readable */
+    public LiveVersions(long visible, long historyFrom, long[] registered, RangeTombstones ranges, Depths depths) {
         this.visible = visible;
+        this.historyFrom = historyFrom;
         this.registered = registered;
         this.ranges = ranges;
         this.depths = depths;
@@ -65,6 +72,11 @@ public final class LiveVersions {
     /** The registered revisions and the visible one, ascending. */
     long[] registered() {
         return registered;
+    }
+
+    /** All entries of later revisions must stay. */
+    long historyFrom() {
+        return historyFrom;
     }
 
     /** The range tombstones of the merged tables. */
@@ -90,15 +102,15 @@ public final class LiveVersions {
             return false; // One write changed the key twice, or the entry is in two sources. The first one counts.
         }
         lastRevision = revision;
-        boolean needed = revision > visible;
-        old = !needed;
+        boolean needed = revision > historyFrom;
+        old = revision <= visible;
         while (next >= 0 && revision <= registered[next]) {
             boolean seen = ranges.isEmpty() || ranges.covering(key, keyLength, registered[next]) <= revision;
             needed |= seen;
             old &= !seen || next < registered.length - 1;
             next--;
         }
-        boolean hidesNothing = tombstone && revision <= visible && next < 0 && !depths.mayHold(key, keyLength);
+        boolean hidesNothing = tombstone && revision <= historyFrom && next < 0 && !depths.mayHold(key, keyLength);
         return needed && !hidesNothing;
     }
 
@@ -125,13 +137,13 @@ public final class LiveVersions {
         int n = 0;
         int unserved = registered.length - 1;
         for (long revision : fragment.revisions()) {
-            boolean needed = revision > visible;
+            boolean needed = revision > historyFrom;
             while (unserved >= 0 && revision <= registered[unserved]) {
                 needed = true;
                 unserved--;
             }
             boolean hidesNothing =
-                    revision <= visible && unserved < 0 && !depths.mayHoldWithin(fragment.start(), fragment.end());
+                    revision <= historyFrom && unserved < 0 && !depths.mayHoldWithin(fragment.start(), fragment.end());
             if (needed && !hidesNothing) {
                 kept[n++] = revision;
             }

@@ -54,6 +54,9 @@ public final class RemovedRuns {
     /** The next lower registered revision; 0 if there is none. */
     private final long before;
 
+    /** Below a later range tombstone the tombstones stay, since a reader may still register an earlier revision. */
+    private final long historyFrom;
+
     private final RangeTombstones ranges;
     private final Elsewhere.@Nullable Opener opener;
     private final List<RangeTombstones.Fragment> found = new ArrayList<>();
@@ -108,12 +111,12 @@ public final class RemovedRuns {
         }
     }
 
-    private RemovedRuns(
-            int least, long revision, long before, RangeTombstones ranges, Elsewhere.@Nullable Opener opener) {
+    private RemovedRuns(int least, long revision, long before, LiveVersions live, Elsewhere.@Nullable Opener opener) {
         this.least = least;
         this.revision = revision;
         this.before = before;
-        this.ranges = ranges;
+        this.historyFrom = live.historyFrom();
+        this.ranges = live.ranges();
         this.opener = opener;
     }
 
@@ -151,7 +154,7 @@ public final class RemovedRuns {
             }
             last = read;
         }
-        return best == 0 ? null : new RemovedRuns(least, best, below, live.ranges(), elsewhere);
+        return best == 0 ? null : new RemovedRuns(least, best, below, live, elsewhere);
     }
 
     /**
@@ -171,7 +174,7 @@ public final class RemovedRuns {
         boolean replaced = entry.isTombstone() && entry.revision() <= revision && entry.revision() > before;
         if (start == null) {
             pause -= replaced && pause > 0 ? 1 : 0;
-        } else if (replaced && open) {
+        } else if (open && isSuperfluous(entry)) {
             return;
         } else if (!open) {
             waiting.add(new Waiting(Arrays.copyOf(entryKey, length), entry, old));
@@ -182,6 +185,14 @@ public final class RemovedRuns {
             return;
         }
         target.add(entryKey, length, entry, old);
+    }
+
+    /** Returns whether no reader needs an entry once the range tombstone covers it. */
+    private boolean isSuperfluous(IndexEntry entry) {
+        return entry.isTombstone()
+                && entry.revision() > before
+                && entry.revision() <= revision
+                && revision <= historyFrom;
     }
 
     /** Moves on to another key, which ends the run or extends it. */
@@ -230,8 +241,7 @@ public final class RemovedRuns {
         if (replaceable >= least && isEmptyElsewhere()) {
             open = true;
             lastPause = 0;
-            waiting.removeIf(each ->
-                    each.entry.isTombstone() && each.entry.revision() <= revision && each.entry.revision() > before);
+            waiting.removeIf(each -> isSuperfluous(each.entry));
             passOn(target);
         } else {
             lastPause = Math.clamp(2L * lastPause, least, MAX_PAUSE * least);

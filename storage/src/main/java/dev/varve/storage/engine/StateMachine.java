@@ -46,6 +46,7 @@ import dev.varve.storage.manifest.ManifestState;
 import dev.varve.storage.manifest.ReplayStart;
 import dev.varve.storage.versions.Applier;
 import dev.varve.storage.versions.Damages;
+import dev.varve.storage.versions.EditHistory;
 import dev.varve.storage.versions.EntryHead;
 import dev.varve.storage.versions.Levels;
 import dev.varve.storage.versions.RangeReader;
@@ -83,6 +84,7 @@ public final class StateMachine implements Closeable {
     private final VersionSet versions;
     private final Applier applier;
     private final VisibleState visible;
+    private final EditHistory history;
     private final WritePacer pacer;
     private final Damages damages;
     private final Upkeep upkeep = new Upkeep();
@@ -123,11 +125,18 @@ public final class StateMachine implements Closeable {
         SnapshotRegistry snapshots = new SnapshotRegistry(environment.ticker(), options.snapshotAgeNanos());
         ValueReader values = new ValueReader(segments);
         this.visible = new VisibleState(versions, snapshots, values, keys, seat.readThreads());
+        this.history = new EditHistory(
+                environment.ticker(),
+                snapshots,
+                found.tables().stream()
+                        .mapToLong(TableInfo::maxRevision)
+                        .reduce(StateOpening.start(found.replayStart()).revision(), Math::max));
         this.applier = new Applier(
                 options,
                 versions,
                 segments,
                 keys,
+                history,
                 StateOpening.start(found.replayStart()),
                 upkeep::frozen,
                 this::applying);
@@ -194,7 +203,7 @@ public final class StateMachine implements Closeable {
                     values,
                     valueSegments,
                     new ReadHorizon(
-                            visible::revision, () -> lastCheckpoint().revision(), snapshots, applier::writtenRevision),
+                            visible::revision, () -> lastCheckpoint().revision(), snapshots, applier::writtenRevision, history),
                     node.work(),
                     damages,
                     quiet,
@@ -202,6 +211,7 @@ public final class StateMachine implements Closeable {
                         clockLag.look();
                         memtables.look();
                         holds.look();
+                        history.look(() -> log.space().isFillingUp());
                         flushDeletes();
                         upkeep.releaseTruncated(log, lastCheckpoint());
                         idleFlush.look();
@@ -624,6 +634,11 @@ public final class StateMachine implements Closeable {
      */
     public boolean openSnapshotAt(long revision) {
         return visible.openSnapshotAt(revision);
+    }
+
+    /** Keeps the revisions readable at which chunked strings were edited. */
+    public EditHistory editHistory() {
+        return history;
     }
 
     /** Ends a registration. */

@@ -308,6 +308,7 @@ public final class Repairer implements Closeable {
     /** Waits until a revision is visible and nobody reads an earlier one. */
     private void awaitReaders(long revision) throws IOException {
         long tries = WAIT_NANOS / LOOK_NANOS;
+        readers.history().giveUpBefore(revision);
         while (readers.visibleRevision().getAsLong() < revision
                 || readers.snapshots().oldest(readers.visibleRevision()) < revision) {
             if (closed || tries-- == 0) {

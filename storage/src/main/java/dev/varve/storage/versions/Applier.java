@@ -1,6 +1,7 @@
 package dev.varve.storage.versions;
 
 import dev.varve.storage.files.StateOptions;
+import dev.varve.storage.format.Attributes;
 import dev.varve.storage.format.Checksum;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.DeadlineRow;
@@ -54,6 +55,7 @@ public final class Applier {
     private final VersionSet versions;
     private final KeyCache keys;
     private final CacheUpdates updates;
+    private final EditHistory history;
     private final Runnable onFreeze;
     private final SystemListener onSystem;
     private final OpenWrite open;
@@ -101,6 +103,7 @@ public final class Applier {
     /**
      * @param segments has the entries
      * @param keys learns of every change
+     * @param history learns of the edits of chunked strings
      * @param begin how far the tables cover the log
      * @param onFreeze called when a memtable has been frozen; may block
      * @param onSystem called before a frame is applied that is no plain change of a user's key
@@ -110,12 +113,14 @@ public final class Applier {
             VersionSet versions,
             SegmentSet segments,
             KeyCache keys,
+            EditHistory history,
             Applied begin,
             Runnable onFreeze,
             SystemListener onSystem) {
         this.options = options;
         this.versions = versions;
         this.keys = keys;
+        this.history = history;
         this.onFreeze = onFreeze;
         this.onSystem = onSystem;
         this.open = new OpenWrite(segments);
@@ -378,6 +383,9 @@ public final class Applier {
             if (frames.keyspace() != Frames.USER || (frames.flags() & ~Frames.FIRST) != 0) {
                 onSystem.applying(frames);
                 mayHaveRows |= frames.keyspace() == Frames.ROWS;
+                if (frames.kind() == FrameKind.PUT && Attributes.isChunked(frames)) {
+                    history.edited(revision);
+                }
             }
             if (deleteListener != null && deletesUserKeys(frames)) {
                 deleteListener.accept(frames, revision);
@@ -398,6 +406,7 @@ public final class Applier {
         }
         endRanges(start);
         coveredRecords += changes;
+        history.applied(payload.limit());
         return revision;
     }
 

@@ -14,23 +14,25 @@ import java.util.stream.LongStream;
  *     changes must not replace what is visible then
  * @param snapshots the registered revisions
  * @param writtenRevision returns the revision of the last client write: see {@link Applier#writtenRevision}
+ * @param history the past revisions that may still be registered
  */
 public record ReadHorizon(
         LongSupplier visibleRevision,
         LongSupplier checkpointRevision,
         SnapshotRegistry snapshots,
-        LongSupplier writtenRevision) {
+        LongSupplier writtenRevision,
+        EditHistory history) {
 
-    /** For a store in which every revision is that of a write. */
+    /** For a store without chunked strings, in which every revision is that of a write. */
     public ReadHorizon(LongSupplier visibleRevision, LongSupplier checkpointRevision, SnapshotRegistry snapshots) {
-        this(visibleRevision, checkpointRevision, snapshots, visibleRevision);
+        this(visibleRevision, checkpointRevision, snapshots, visibleRevision, new EditHistory(() -> 0, snapshots, 0));
     }
 
     /** The lowest revision that is read now or may be read later. */
     public long oldest() {
         // Read first, for the same reason as in live().
         long visible = visibleRevision.getAsLong();
-        long later = Math.min(visible, checkpointRevision.getAsLong());
+        long later = Math.min(Math.min(visible, history.oldest()), checkpointRevision.getAsLong());
         return Math.min(later, snapshots.oldest(visibleRevision));
     }
 
@@ -47,14 +49,14 @@ public record ReadHorizon(
     public LiveVersions live(long checkpoint, RangeTombstones ranges, LiveVersions.Depths depths) {
         // Read before the registered revisions, so that no revision falls between the two.
         long visible = visibleRevision.getAsLong();
+        long historyFrom = history.beginMerge(visible);
         long[] read = snapshots.revisions(visibleRevision);
         // The checkpoint may be newer than the revision that was visible just now.
-        long[] kept = checkpoint >= read[read.length - 1]
-                ? read
-                : LongStream.concat(LongStream.of(checkpoint), LongStream.of(read))
-                        .sorted()
-                        .distinct()
-                        .toArray();
-        return new LiveVersions(visible, kept, ranges, depths);
+        long[] kept = LongStream.concat(
+                        LongStream.of(historyFrom, Math.min(checkpoint, read[read.length - 1])), LongStream.of(read))
+                .sorted()
+                .distinct()
+                .toArray();
+        return new LiveVersions(visible, historyFrom, kept, ranges, depths);
     }
 }
