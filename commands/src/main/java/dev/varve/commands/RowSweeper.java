@@ -10,14 +10,17 @@ import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.storage.Durability;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Order;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.format.RowKeys;
 import dev.varve.storage.io.OwnedThread;
+import dev.varve.storage.versions.RowOwners;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
@@ -31,11 +34,12 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Deletes the rows that no head owns, and folds patches, on the node that leads. A plain put or delete reads nothing,
- * so it can replace a head and leave the rows behind. A large write that fails leaves its pieces, and so does an
- * upload whose node has stopped. The rows of an upload stay until its lease ends.
+ * so it can replace a head and leave the rows behind. {@link RowOwners} reports such keys, and their rows go at once.
+ * A large write that fails leaves its pieces, and so does an upload whose node has stopped. The rows of an upload stay
+ * until its lease ends. A pass over all rows finds whatever nobody has reported.
  *
- * <p>A pass seeks from one generation to the next, and then reads the head of its key. For each other generation than
- * the head's it submits a command that names the key. So a command that still writes these rows ends first.
+ * <p>The sweeper seeks from one generation to the next, and then reads the head of its key. For each other generation
+ * than the head's it submits a command that names the key. So a command that still writes these rows ends first.
  * Thread-safe.
  */
 public final class RowSweeper implements AutoCloseable {
@@ -54,6 +58,18 @@ public final class RowSweeper implements AutoCloseable {
 
     /** The time before another attempt after a failure, and between the passes that a full disk asks for. */
     private static final long RETRY_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+    /** The most replaced keys that are looked at together. */
+    private static final int REPLACED_KEYS_MAX = 500;
+
+    /** The pause for each of them that had no rows to delete. So these take no more time than a pass. */
+    private static final long MISS_NANOS = STEP_PAUSE_NANOS / STEP_GENERATIONS;
+
+    /** The shortest such pause, in which further writes of a hot key are reported only once. */
+    private static final long MISS_NANOS_MIN = TimeUnit.MILLISECONDS.toNanos(20);
+
+    /** A sweep that waits for a long command looks at further replaced keys after this time. */
+    private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private static final byte[] FIRST_ROW = {};
     private static final byte[] END_OF_ROWS = endOfRows();
@@ -112,6 +128,7 @@ public final class RowSweeper implements AutoCloseable {
 
     private final StateReader state;
     private final WriteSequencer sequencer;
+    private final RowOwners owners;
     private final OwnedThread thread = OwnedThread.patient("varve-row-sweeper", this::run);
     private final AtomicLong swept = new AtomicLong();
     private volatile boolean leads = true;
@@ -122,14 +139,18 @@ public final class RowSweeper implements AutoCloseable {
     /** The longest time from now to the next pass that somebody has asked for, or the largest number. */
     private final AtomicLong wantedNanos = new AtomicLong(FIRST_PASS_NANOS);
 
-    /** When a full disk last asked for a pass. */
-    private volatile long fullAtNanos;
+    /** When a full disk or a flood of replaced keys last asked for a pass. */
+    private volatile long urgedAtNanos;
 
-    private volatile boolean wasFull;
+    private volatile boolean wasUrged;
+
+    /** The pause that is due for replaced keys without rows. Used by the sweeper's thread. */
+    private long missNanos;
 
     RowSweeper(StateReader state, WriteSequencer sequencer) {
         this.state = state;
         this.sequencer = sequencer;
+        this.owners = state.rowOwners();
     }
 
     private static byte[] endOfRows() {
@@ -140,6 +161,9 @@ public final class RowSweeper implements AutoCloseable {
 
     /** Starts to sweep. Called once, when the state can be read. */
     public void start() {
+        if (leads) {
+            owners.listen(thread::wake);
+        }
         thread.start();
     }
 
@@ -164,20 +188,27 @@ public final class RowSweeper implements AutoCloseable {
     /** Called when the sequencer has begun to decide commands. */
     void begin() {
         leads = true;
+        owners.listen(thread::wake);
         want(FIRST_PASS_NANOS);
     }
 
     /** Called when the sequencer decides no more commands. */
     void end() {
         leads = false;
+        owners.stop();
     }
 
     /** Called when a write was refused for lack of space. */
     void diskIsFull() {
+        urge();
+    }
+
+    /** Asks for a pass now, or a minute after the last such request. */
+    private void urge() {
         long now = state.nanos();
-        if (!wasFull || now - fullAtNanos >= RETRY_NANOS) {
-            fullAtNanos = now;
-            wasFull = true;
+        if (!wasUrged || now - urgedAtNanos >= RETRY_NANOS) {
+            urgedAtNanos = now;
+            wasUrged = true;
             want(0);
         }
     }
@@ -197,7 +228,7 @@ public final class RowSweeper implements AutoCloseable {
             long leftNanos = Math.min(dueNanos - now, wantedNanos.getAndSet(Long.MAX_VALUE));
             if (leftNanos > 0) {
                 dueNanos = now + leftNanos;
-                thread.await(leftNanos);
+                thread.await(owners.hasReplaced() ? 0 : leftNanos);
             } else {
                 long pauseNanos = pass() ? PASS_NANOS : RETRY_NANOS;
                 dueNanos = state.nanos() + pauseNanos;
@@ -208,10 +239,14 @@ public final class RowSweeper implements AutoCloseable {
     /** Returns false if the pass has failed. */
     private boolean pass() {
         try {
+            owners.beginPass();
             byte[] from = FIRST_ROW;
             while (from != null && leads) {
                 List<Generation> foreign = new ArrayList<>();
-                from = step(from, foreign);
+                from = step(from, END_OF_ROWS, foreign);
+                if (from == null) {
+                    owners.endPass();
+                }
                 if (!sweep(foreign)) {
                     return false;
                 }
@@ -225,23 +260,53 @@ public final class RowSweeper implements AutoCloseable {
     }
 
     /** Collects the generations that no head has as its own. Returns where the next step begins, or null. */
-    private byte @Nullable [] step(byte[] first, List<Generation> foreign) {
+    private byte @Nullable [] step(byte[] first, byte[] end, List<Generation> foreign) {
         byte[] from = first;
 
         for (int i = 0; i < STEP_GENERATIONS; i++) {
             Generation generation;
-            try (StoredCursor rows = state.keys().rows(from, END_OF_ROWS, Order.ASCENDING, false)) {
+            try (StoredCursor rows = state.keys().rows(from, end, Order.ASCENDING, false)) {
                 if (!rows.next()) {
                     return null;
                 }
                 generation = Generation.ofRow(rows.key());
             }
+            owners.found(generation.key());
             if (isForeign(generation)) {
                 foreign.add(generation);
             }
             from = generation.end();
         }
         return from;
+    }
+
+    /** Returns the generations that some of the reported writes have left behind. */
+    private List<Generation> leftBehind() {
+        RowOwners.Replaced replaced = owners.take(REPLACED_KEYS_MAX);
+        if (replaced.hasDropped()) {
+            urge();
+            want(RETRY_NANOS);
+        }
+        List<Generation> foreign = new ArrayList<>();
+        while (!replaced.keys().isEmpty() && leads && state.revision() < replaced.revision()) {
+            if (!thread.pause(MISS_NANOS)) {
+                return foreign;
+            }
+        }
+        for (byte[] key : replaced.keys()) {
+            int known = foreign.size();
+            try {
+                byte[] from = RowKeys.prefix(key);
+                byte[] end = Objects.requireNonNull(KeyRange.prefix(from).end());
+                while (from != null) {
+                    from = step(from, end, foreign);
+                }
+            } catch (RuntimeException e) { // Damage is reported elsewhere.
+                logger.debug("cannot read the rows of a replaced key; a pass tries again later", e);
+            }
+            missNanos += foreign.size() == known ? MISS_NANOS : 0;
+        }
+        return foreign;
     }
 
     private boolean isForeign(Generation generation) {
@@ -254,9 +319,11 @@ public final class RowSweeper implements AutoCloseable {
         }
     }
 
-    /** Sweeps some generations, and those of the runs that end meanwhile. Returns false if rows stay. */
+    /** Sweeps some generations, and those of replaced keys and of the runs that end. Returns false if rows stay. */
     private boolean sweep(List<Generation> first) {
         Queue<Generation> due = new ConcurrentLinkedQueue<>(first);
+        due.addAll(leftBehind());
+        long lookedNanos = state.nanos();
         AtomicInteger running = new AtomicInteger();
         AtomicBoolean failed = new AtomicBoolean();
         while (!thread.isStopping()) {
@@ -273,12 +340,24 @@ public final class RowSweeper implements AutoCloseable {
                     thread.wake();
                 });
             } else if (busy == 0) {
+                pauseAfterMisses();
                 return !failed.get();
+            } else if (due.isEmpty() && owners.hasReplaced() && state.nanos() - lookedNanos > STALL_NANOS) {
+                pauseAfterMisses();
+                due.addAll(leftBehind());
+                lookedNanos = state.nanos();
             } else {
-                thread.await(PASS_NANOS);
+                thread.await(STALL_NANOS);
             }
         }
         return false;
+    }
+
+    private void pauseAfterMisses() {
+        if (missNanos > 0) {
+            var _ = thread.pause(Math.max(missNanos, MISS_NANOS_MIN));
+            missNanos = 0;
+        }
     }
 
     /** Sweeps one generation, which is due again if its fold goes on. The callback gets null after a failure. */
@@ -303,5 +382,6 @@ public final class RowSweeper implements AutoCloseable {
     public void close() {
         thread.stop();
         thread.join();
+        owners.stop();
     }
 }

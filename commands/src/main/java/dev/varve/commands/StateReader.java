@@ -17,6 +17,7 @@ import dev.varve.storage.StoredKeys;
 import dev.varve.storage.engine.DeadlineIndex;
 import dev.varve.storage.io.Witness;
 import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.versions.RowOwners;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.random.RandomGenerator;
@@ -140,6 +141,12 @@ public interface StateReader {
     /** Returns the maximum size of a write with several changes. */
     default int batchBytesMax() {
         return limits().writeBytesMax();
+    }
+
+    /** Returns what reports the plain writes that may have left rows behind. By default it reports none. */
+    @SuppressWarnings("exports") // The versions are exported only to some modules.
+    default RowOwners rowOwners() {
+        return new RowOwners(0);
     }
 
     /** Returns the counts for ranks, or null if each command has to count for itself. */

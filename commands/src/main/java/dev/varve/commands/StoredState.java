@@ -25,6 +25,7 @@ import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.io.Witness;
 import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.versions.RowOwners;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.atomic.DoubleAdder;
@@ -195,6 +196,12 @@ public final class StoredState implements StateReader {
     @Override
     public int batchBytesMax() {
         return batchBytesMax;
+    }
+
+    @Override
+    @SuppressWarnings("exports") // The versions are exported only to some modules.
+    public RowOwners rowOwners() {
+        return state.rowOwners();
     }
 
     @Override

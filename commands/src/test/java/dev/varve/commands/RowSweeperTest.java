@@ -54,6 +54,7 @@ final class RowSweeperTest {
             store.write(unreadable, Durability.ACCEPTED);
             try (LocalSequencer local =
                     new LocalSequencer(store, Runnable::run, ClusterLevel.HIGHEST, RandomSteps.TINY)) {
+                store.state().rowOwners().stop(); // Otherwise the rows would need no pass.
                 for (int i = 0; i < 150; i++) { // More than one step.
                     write(local, Commands.transact(new Fill(new byte[] {0, (byte) i})));
                     write(local, Commands.put(new byte[] {0, (byte) i}, damaged));

@@ -28,6 +28,7 @@ import dev.varve.storage.Snapshot;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.StoredCursor;
 import dev.varve.storage.WriteBatch;
 import dev.varve.testkit.CallKind;
 import dev.varve.testkit.CheckedStore;
@@ -199,6 +200,28 @@ class EmbeddedStoreTest {
             machine.files().faults().heal();
             assertThat(all.next()).isTrue();
             assertThat(all.value()).isEqualTo(value);
+        }
+    }
+
+    /** The clock stands still, so the sweeper makes no pass. */
+    @Test
+    void aPutOrDeleteOfAChunkedStringDeletesItsChunks() {
+        storeChunked("large", 100_000);
+        storeChunked("larger", 100_000);
+        try (EmbeddedStore store = open()) {
+            assertThat(hasRows(store)).isTrue();
+            store.put(LARGE, KEY);
+            store.delete(bytes("larger"));
+            while (hasRows(store)) {
+                LockSupport.parkNanos(1_000_000);
+            }
+            assertThat(store.get(LARGE)).isEqualTo(KEY);
+        }
+    }
+
+    private static boolean hasRows(Store store) {
+        try (StoredCursor rows = store.reader().newest().rows(bytes("l"), bytes("m"), Order.ASCENDING, false)) {
+            return rows.next();
         }
     }
 

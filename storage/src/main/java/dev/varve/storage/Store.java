@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * and can be replaced or deleted, but has no value. Reading its value throws an exception that
  * {@linkplain StoreException#isWrongType says so}. Cursors leave it out, and {@link Changes} reports it as deleted.
  *
- * <p>Only an {@code EmbeddedStore} reads a large string that a server has stored in chunks. Here a cursor shows its key.
+ * <p>Only an {@code EmbeddedStore} reads a string that a server has stored in chunks. Here a cursor shows its key.
  * Reading its value throws that exception, and so does {@link Changes#changes} for a write that has changed it.
  */
 // Some types are exported to the modules of the server and to tests only. Error Prone does not know @hidden on methods.

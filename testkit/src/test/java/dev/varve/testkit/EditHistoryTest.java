@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** A store keeps the revisions after an edit of a chunked string for a while, and never shows one that is incomplete. */
+/** A store keeps the revisions after an edit of a chunked string for a while, and never shows an incomplete one. */
 @Timeout(120)
 class EditHistoryTest {
 

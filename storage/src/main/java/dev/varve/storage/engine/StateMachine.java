@@ -52,6 +52,7 @@ import dev.varve.storage.versions.Levels;
 import dev.varve.storage.versions.RangeReader;
 import dev.varve.storage.versions.ReadHorizon;
 import dev.varve.storage.versions.RowListener;
+import dev.varve.storage.versions.RowOwners;
 import dev.varve.storage.versions.SnapshotExpiredException;
 import dev.varve.storage.versions.SnapshotRegistry;
 import dev.varve.storage.versions.ValueReader;
@@ -75,6 +76,11 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StateMachine implements Closeable {
 
+    /** The filter of {@link RowOwners} is exact enough for a million keys with rows, and in a shard for an eighth. */
+    private static final int ROOT_OWNERS_BYTES = 2 << 20;
+
+    private static final int SHARD_OWNERS_BYTES = ROOT_OWNERS_BYTES / 8;
+
     private final StoreDirectory directory;
     private final LogOwner owner;
     private final Log log;
@@ -85,6 +91,7 @@ public final class StateMachine implements Closeable {
     private final Applier applier;
     private final VisibleState visible;
     private final EditHistory history;
+    private final RowOwners rowOwners;
     private final WritePacer pacer;
     private final Damages damages;
     private final Upkeep upkeep = new Upkeep();
@@ -131,12 +138,14 @@ public final class StateMachine implements Closeable {
                 found.tables().stream()
                         .mapToLong(TableInfo::maxRevision)
                         .reduce(StateOpening.start(found.replayStart()).revision(), Math::max));
+        this.rowOwners = new RowOwners(found.shard() == 0 ? ROOT_OWNERS_BYTES : SHARD_OWNERS_BYTES);
         this.applier = new Applier(
                 options,
                 versions,
                 segments,
                 keys,
                 history,
+                rowOwners,
                 StateOpening.start(found.replayStart()),
                 upkeep::frozen,
                 this::applying);
@@ -203,7 +212,11 @@ public final class StateMachine implements Closeable {
                     values,
                     valueSegments,
                     new ReadHorizon(
-                            visible::revision, () -> lastCheckpoint().revision(), snapshots, applier::writtenRevision, history),
+                            visible::revision,
+                            () -> lastCheckpoint().revision(),
+                            snapshots,
+                            applier::writtenRevision,
+                            history),
                     node.work(),
                     damages,
                     quiet,
@@ -564,6 +577,11 @@ public final class StateMachine implements Closeable {
      */
     public @Nullable IndexEntry peek(int keyspace, byte[] key) throws IOException {
         return visible.peek(keyspace, key);
+    }
+
+    /** Notices the plain writes that may have left rows behind. */
+    public RowOwners rowOwners() {
+        return rowOwners;
     }
 
     /** Adds a listener unless it is known. Returns the revision after which it learns of every change of rows. */

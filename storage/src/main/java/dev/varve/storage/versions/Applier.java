@@ -56,6 +56,7 @@ public final class Applier {
     private final KeyCache keys;
     private final CacheUpdates updates;
     private final EditHistory history;
+    private final RowOwners owners;
     private final Runnable onFreeze;
     private final SystemListener onSystem;
     private final OpenWrite open;
@@ -85,9 +86,6 @@ public final class Applier {
     /** The cluster time of that entry. */
     private long entryMicros;
 
-    /** False as long as neither a table nor a memtable has had a row of a collection. */
-    private boolean mayHaveRows;
-
     /** Consecutive range deletes of one write that the memtable does not have yet. Each addition copies its set. */
     private final List<RangeTombstones.Fragment> ranges = new ArrayList<>();
 
@@ -104,6 +102,7 @@ public final class Applier {
      * @param segments has the entries
      * @param keys learns of every change
      * @param history learns of the edits of chunked strings
+     * @param owners learns of rows, and of the plain writes that may replace their heads
      * @param begin how far the tables cover the log
      * @param onFreeze called when a memtable has been frozen; may block
      * @param onSystem called before a frame is applied that is no plain change of a user's key
@@ -114,6 +113,7 @@ public final class Applier {
             SegmentSet segments,
             KeyCache keys,
             EditHistory history,
+            RowOwners owners,
             Applied begin,
             Runnable onFreeze,
             SystemListener onSystem) {
@@ -121,6 +121,7 @@ public final class Applier {
         this.versions = versions;
         this.keys = keys;
         this.history = history;
+        this.owners = owners;
         this.onFreeze = onFreeze;
         this.onSystem = onSystem;
         this.open = new OpenWrite(segments);
@@ -128,8 +129,10 @@ public final class Applier {
         this.applied = new AtomicReference<>(begin);
         this.writtenRevision = begin.revision();
         byte[] beforeRows = IndexKey.endOf(Frames.SYSTEM);
-        this.mayHaveRows = versions.current().tables().all().stream()
-                .anyMatch(table -> Arrays.compareUnsigned(table.info().largestKey(), beforeRows) > 0);
+        if (versions.current().tables().all().stream()
+                .anyMatch(table -> Arrays.compareUnsigned(table.info().largestKey(), beforeRows) > 0)) {
+            owners.noteRows();
+        }
     }
 
     /** Receives the frames outside the keyspace of users, and those with a deadline, attributes or an origin. */
@@ -369,6 +372,7 @@ public final class Applier {
         int base = LogPosition.offset(position) + RecordHeader.BYTES;
         int changes = 0;
         ranges.clear(); // An entry that has failed may have left some.
+        owners.beginRecord();
 
         while (frames.next()) {
             if (frames.first() || frames.kind() != FrameKind.RANGE_DELETE || ranges.size() >= RANGES_AT_ONCE) {
@@ -382,11 +386,8 @@ public final class Applier {
             }
             if (frames.keyspace() != Frames.USER || (frames.flags() & ~Frames.FIRST) != 0) {
                 onSystem.applying(frames);
-                mayHaveRows |= frames.keyspace() == Frames.ROWS;
-                if (frames.kind() == FrameKind.PUT && Attributes.isChunked(frames)) {
-                    history.edited(revision);
-                }
             }
+            followHeads(frames, revision);
             if (deleteListener != null && deletesUserKeys(frames)) {
                 deleteListener.accept(frames, revision);
             }
@@ -405,6 +406,7 @@ public final class Applier {
             }
         }
         endRanges(start);
+        owners.endRecord(payload);
         coveredRecords += changes;
         history.applied(payload.limit());
         return revision;
@@ -421,6 +423,20 @@ public final class Applier {
                 .payload());
         while (row.next()) {
             add(row, revision, 0, row.plainChecksum(), recordPosition); // An empty value is always inline.
+        }
+    }
+
+    /** Passes on the frames that concern collections and chunked strings, or may replace one. */
+    private void followHeads(FrameCursor frame, long revision) {
+        if (frame.keyspace() == Frames.ROWS) {
+            owners.rows(frame, revision);
+        } else if (frame.keyspace() != Frames.USER
+                || (frame.kind() != FrameKind.PUT && frame.kind() != FrameKind.DELETE)) {
+            return;
+        } else if (!frame.hasAttributes()) {
+            owners.replaced(frame, revision);
+        } else if (Attributes.isChunked(frame)) {
+            history.edited(revision);
         }
     }
 
@@ -453,7 +469,7 @@ public final class Applier {
      */
     private void addRange(FrameCursor frames, long revision) {
         addRange(frames.keyspace(), frames.key(), frames.value(), revision);
-        if (frames.keyspace() == Frames.USER && mayHaveRows) {
+        if (frames.keyspace() == Frames.USER && owners.hasRows()) {
             addRange(Frames.ROWS, RowKeys.bound(frames.key()), RowKeys.bound(frames.value()), revision);
         }
     }
