@@ -116,7 +116,7 @@ final class Coordinator {
         if (undecided.remove(attempt) && !participants.isEmpty()) {
             Decision decision = new Decision(attempt, participants, revision);
             decisions.put(attempt, decision);
-            tell(decision);
+            tell(decision, false);
             leader.tickLater();
         }
     }
@@ -136,12 +136,13 @@ final class Coordinator {
         return new ShardReply.Done(decision == null ? ShardRequest.Finish.ABORTED : decision.revision);
     }
 
-    private void tell(Decision decision) {
+    /** @param isLate true if a recovery may have copied a prepared row since the decision */
+    private void tell(Decision decision, boolean isLate) {
         decision.toldNanos = steps.state().nanos();
         for (int shard : decision.unconfirmed) {
             leader.call(shard, new ShardRequest.Finish(decision.attempt, decision.revision), reply -> {
-                if (reply instanceof ShardReply.Done) {
-                    decision.unconfirmed.remove(shard);
+                if (reply instanceof ShardReply.Done && decision.unconfirmed.remove(shard) && isLate) {
+                    decision.unconfirmed.addAll(leader.calls.heirsOf(shard));
                 }
             });
         }
@@ -154,7 +155,7 @@ final class Coordinator {
             if (decision.unconfirmed.isEmpty() && !decision.isBeingForgotten) {
                 finished.add(decision);
             } else if (nowNanos - decision.toldNanos >= REPEAT_NANOS) {
-                tell(decision);
+                tell(decision, true);
             }
         }
         for (int from = 0; mayWrite && from < finished.size(); from += FORGOTTEN_MAX) {

@@ -128,6 +128,9 @@ final class SimulatedShards {
     /** The requests that never arrive. */
     BiPredicate<Integer, ShardRequest> dropped = (shard, request) -> false;
 
+    /** The shards that a recovery has made from a replica of another one, by the id of that donor. */
+    Map<Integer, List<Integer>> heirs = Map.of();
+
     /** The time that replies to a request take longer than usual. */
     ToLongFunction<ShardRequest> replyMillis = request -> 0;
 
@@ -434,6 +437,11 @@ final class SimulatedShards {
         public void learn(Descriptor descriptor) {
             known.merge(descriptor.id(), descriptor, Descriptor::newer);
             descriptor.children().forEach(child -> known.putIfAbsent(child.id(), descriptor.first(child)));
+        }
+
+        @Override
+        public List<Integer> heirsOf(int shard) {
+            return heirs.getOrDefault(shard, List.of());
         }
 
         @Override

@@ -9,6 +9,7 @@ import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
 import dev.varve.commands.operations.Result;
 import dev.varve.commands.operations.Rows;
+import dev.varve.commands.shards.DecisionRow;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.LockMemory;
 import dev.varve.commands.shards.LockSet;
@@ -33,6 +34,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Queue;
@@ -735,6 +737,21 @@ class SpanningWriteTest {
         assertThat(await(first).counters).containsExactly(1, 2).isEqualTo(second.counters);
         assertThat(List.of(leader(1).store.count(REQUESTS), leader(2).store.count(REQUESTS)))
                 .containsExactly(0, 1);
+    }
+
+    @Test
+    void aLateDecisionStaysUntilTheHeirsOfItsParticipantHaveConfirmedIt() {
+        cluster.dropped = (shard, request) -> request instanceof ShardRequest.Finish;
+        write(puts("a", "k"));
+        cluster.heirs = Map.of(2, List.of(3));
+        cluster.dropped = (shard, request) -> shard == 3;
+        cluster.runFor(5000);
+        assertThat(keys(2)).containsExactly("k");
+        assertThat(leader(1).store.count(DecisionRow.KIND)).isOne();
+
+        cluster.dropped = (shard, request) -> false;
+        cluster.runFor(5000);
+        assertThat(leader(1).store.count(DecisionRow.KIND)).isZero();
     }
 
     @Test

@@ -17,6 +17,7 @@ import dev.varve.replication.transport.RaftTransport;
 import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.io.Ticker;
+import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -187,6 +188,11 @@ final class LeaderCalls implements ShardCalls {
     }
 
     @Override
+    public List<Integer> heirsOf(int shard) {
+        return shards.map().heirsOf(shard);
+    }
+
+    @Override
     public void call(int shard, ShardRequest asked, Consumer<ShardReply> reply) {
         route(shard, asked instanceof ShardRequest.Prepare prepare ? withLevel(prepare) : asked, null, reply);
     }
@@ -230,10 +236,10 @@ final class LeaderCalls implements ShardCalls {
         }
     }
 
-    /** A shard goes only when it has no decision row and no prepared row. So its answers are known. */
-    static ShardReply ofGone(ShardRequest request) {
+    /** A shard goes only when it has no decision row and no prepared row, unless a recovery has given it up. */
+    private ShardReply ofGone(ShardRequest request) {
         return switch (request) {
-            case ShardRequest.Ask _ -> new ShardReply.Done(ShardRequest.Finish.ABORTED);
+            case ShardRequest.Ask ask -> new ShardReply.Done(shards.admin().outcomeInGoneHome(ask.attempt()));
             case ShardRequest.Finish _ -> new ShardReply.Done(0);
             default -> new ShardReply.Unavailable("it has been merged and deleted");
         };

@@ -48,7 +48,7 @@ public final class Shards {
         load.serve(host, environment.ticker()::nanos);
         ShardRouter router = new ShardRouter(this, host, environment.ticker(), waiting, threads);
         this.node = new Node(host, environment, blocking, router);
-        this.admin = ShardAdmin.start(host, keeper, environment, zone, listener);
+        this.admin = ShardAdmin.start(host, keeper, router.calls(), environment, zone, listener);
     }
 
     /**

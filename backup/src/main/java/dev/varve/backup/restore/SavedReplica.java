@@ -56,8 +56,7 @@ record SavedReplica(Environment environment, Path copy, Path scratch) {
             if (merge != null) {
                 progress.note(older(merge.merged(), "merge"));
             }
-            KeyRange range = merge != null && merge.target() == own.id() ? merge.range() : own.lastRange();
-            shares.add(new Share(own.id(), range, state.appliedIndex()));
+            shares.add(new Share(own.id(), own.storedRange(), state.appliedIndex()));
         }
         shares.sort(Comparator.comparing(share -> Descriptor.start(share.range), Arrays::compareUnsigned));
         return shares;

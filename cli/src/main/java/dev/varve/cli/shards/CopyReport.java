@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 
 /** Collects the copies that the answers to recoveries name, and describes them. For one thread. */
 final class CopyReport {
@@ -65,6 +66,23 @@ final class CopyReport {
     /** Returns the warnings of the last check of one shard. */
     List<String> planWarnings(int shard) {
         return warnings(planned.getOrDefault(shard, List.of()), "cannot keep a");
+    }
+
+    /** Returns the replicas of other shards that the last check of a shard has named, as words; empty if none. */
+    String donors(int shard) {
+        return planned.getOrDefault(shard, List.of()).stream()
+                .filter(copy -> copy.shard() != shard)
+                .map(copy -> "shard " + copy.shard() + " on node " + Printable.line(copy.node()))
+                .collect(Collectors.joining(", "));
+    }
+
+    /** Returns a warning if the last check has planned to recover a shard from the replica of another shard. */
+    List<String> donorWarnings(int shard) {
+        return donors(shard).isEmpty()
+                ? List.of()
+                : List.of("Warning: no running node has a replica of shard " + shard + ". Its keys come from older"
+                        + " replicas, such as " + donors(shard) + ", which lack the writes since a split or merge. To"
+                        + " keep these writes, start its nodes, or restore it from a log archive.");
     }
 
     /** Returns a line for each copy that a recovery has gone without. */

@@ -65,7 +65,7 @@ final class RecoverAll {
     private final Set<Integer> blocked = new TreeSet<>();
 
     private List<ShardStatus.Gap> gaps = List.of();
-    private int unusedId;
+    private int unusedId = 1;
     private int finalLooks;
     private boolean isConfirmed;
     private boolean isDeclined;
@@ -102,6 +102,7 @@ final class RecoverAll {
         SortedSet<Integer> ids = new TreeSet<>(leaderless.tailSet(ROOT + 1));
         ids.removeAll(untouched);
         status.shards().forEach(shard -> unusedId = Math.max(unusedId, shard.id() + 1));
+        status.jobs().forEach(job -> unusedId = Math.max(unusedId, Objects.requireNonNullElse(job.child(), 0) + 1));
         for (ShardStatus.Retired retired : status.retired()) {
             unusedId = Math.max(unusedId, retired.mergedInto());
             boolean lacksHeir = leaderless.contains(retired.mergedInto());
@@ -113,6 +114,9 @@ final class RecoverAll {
                 ids.remove(retired.shard().id());
                 blocked.add(retired.shard().id());
             }
+        }
+        if (gaps.stream().anyMatch(gap -> gap.retired() == null)) { // A gone shard may still have a replica.
+            ids.add(unusedId);
         }
         return ids;
     }
@@ -206,7 +210,7 @@ final class RecoverAll {
             Integer child = job.child();
             if (child != null
                     && job.isRunning()
-                    && recoveries.containsKey(job.shard())
+                    && (recoveries.containsKey(job.shard()) || followsItsSource(job))
                     && refusals.remove(child) != null) {
                 console.say("A running " + (job.kind().equals("merge") ? "merge" : "split") + " creates shard " + child
                         + ". It is recovered too, if it gets no leader.");
@@ -219,6 +223,12 @@ final class RecoverAll {
                                 ? " is retired, and is removed once other shards serve its keys."
                                 : " depends on the recovery of these.")));
         gaps.forEach(gap -> console.say("No shard has " + ShardText.keys(gap) + "."));
+    }
+
+    /** The source of a merge goes first if only its log has the merge. */
+    private boolean followsItsSource(ShardJob job) {
+        Integer source = job.partner();
+        return source != null && recoveries.containsKey(source) && says(job.shard(), " first");
     }
 
     private boolean says(int id, String words) {
@@ -243,7 +253,8 @@ final class RecoverAll {
     /** Returns whether the plan leaves a shard without a leader, or a range without a shard. */
     boolean hasRefusals() {
         return refusals.keySet().stream().anyMatch(this::isLeftOut)
-                || gaps.stream().anyMatch(gap -> gap.retired() == null || !recoveries.containsKey(gap.retired()));
+                || gaps.stream()
+                        .anyMatch(gap -> !recoveries.containsKey(Objects.requireNonNullElse(gap.retired(), unusedId)));
     }
 
     /** Carries out the plan. A shard that fails does not hold up the others. */
@@ -276,6 +287,7 @@ final class RecoverAll {
 
     /** The first plan cannot check the copies of a shard that depends on others. */
     private boolean mayLackCopies(int id) {
+        shards.copies().donorWarnings(id).forEach(console::say);
         List<String> warnings = shards.copies().planWarnings(id);
         warnings.forEach(console::say);
         try {
@@ -347,9 +359,21 @@ final class RecoverAll {
                     return hasGoneOn.get() || isDeclined || isWhole() || finalLooks >= FINAL_LOOKS;
                 });
             }
+            if (isConfirmed) {
+                renewRefusals();
+            }
             return isWhole();
         } catch (Failure e) {
             return false;
+        }
+    }
+
+    /** The recovered groups may know more of a shard that the plan has left out. */
+    private void renewRefusals() {
+        for (int id : leaderless) {
+            if (untouched.contains(id) && needsBackup(id) && check(id)) {
+                recoveries.remove(id);
+            }
         }
     }
 
@@ -376,11 +400,14 @@ final class RecoverAll {
                     "No running node can recover " + lost + ". Start a node that has the data, or restore a"
                             + " backup. 'varve restore --shard' restores a shard alone; see docs/operations/restore-shards.md.");
         }
+        leaderless.stream()
+                .filter(id -> needsBackup(id) && says(id, "older replicas"))
+                .forEach(id -> sentences.add(refusals.get(id)));
         gaps.forEach(gap -> sentences.add("No shard has " + ShardText.keys(gap) + "."));
         if (!gaps.isEmpty()) {
             sentences.add(
                     "Start a node that had them, and run the command again. Or give them an empty shard with 'varve shards recover "
-                            + Math.max(1, unusedId)
+                            + unusedId
                             + " --from NODE --empty', and fill it with 'varve restore --into'.");
         }
         if (!open.isEmpty() || sentences.isEmpty()) {

@@ -102,7 +102,7 @@ final class RecoverCommand implements Callable<Integer> {
             String names = planned.stream().map(RecoverCommand::name).collect(Collectors.joining(", "));
             if (!planned.isEmpty()) {
                 warn(planned.contains(0), planned.stream().anyMatch(id -> id != 0), "these shards");
-                warnOfMerges(planned, shards.status());
+                warnOfMerges(planned, shards);
                 shards.copies().planWarnings().forEach(console::say);
             }
             if (dryRun) {
@@ -147,7 +147,7 @@ final class RecoverCommand implements Callable<Integer> {
             ShardRecovery recovery = check(shards, id, node);
             warn(recovery);
             if (id != 0) {
-                warnOfMerges(Set.of(id), shards.status());
+                warnOfMerges(Set.of(id), shards);
             }
             shards.copies().planWarnings().forEach(console::say);
             if (!dryRun) {
@@ -155,9 +155,21 @@ final class RecoverCommand implements Callable<Integer> {
                 console.say("Recovering " + name(id) + "...");
                 recovery = shards.recover(id, node, true);
             }
-            print(shards, recovery.toJson(), result(recovery));
+            boolean mayBeDivided = !dryRun && !shards.copies().donors(id).isEmpty();
+            print(shards, recovery.toJson(), result(recovery) + (mayBeDivided ? rest(shards.status()) : ""));
         }
         return ExitCode.OK;
+    }
+
+    /** A shard whose keys have several donors gives some of them to a new shard, which has no replica yet. */
+    private static String rest(ShardStatus status) {
+        String names = status.shards().stream()
+                .filter(shard -> shard.leader() == null)
+                .map(shard -> name(shard.id()))
+                .collect(Collectors.joining(", "));
+        return names.isEmpty()
+                ? ""
+                : " No leader is confirmed for " + names + ": 'varve shards recover --all' does the rest.";
     }
 
     private int recoverLost(int id) throws IOException {
@@ -165,7 +177,7 @@ final class RecoverCommand implements Callable<Integer> {
             ShardClient shards = new ShardClient(client, console, connection.timeout());
             requireRoot(shards, id);
             ShardRestoreAnswer restore = shards.restore(id, from, empty, false);
-            RestoreWords.warnings(restore).forEach(console::say);
+            RestoreWords.warnings(restore, shards.copies().donors(id)).forEach(console::say);
             shards.copies().planWarnings().forEach(console::say);
             if (!dryRun) {
                 confirm(shards, name(id));
@@ -227,19 +239,9 @@ final class RecoverCommand implements Callable<Integer> {
     }
 
     /** Only the lost replicas of a target and those of its source know whether a logged merge was given up. */
-    private void warnOfMerges(Set<Integer> recovered, ShardStatus status) {
-        for (ShardStatus.Retired partner : status.retired()) {
-            ShardStatus.Shard merged = status.shard(partner.mergedInto());
-            if (recovered.contains(partner.shard().id())
-                    && merged != null
-                    && merged.leader() == null
-                    && !recovered.contains(merged.id())) {
-                console.say("Warning: if no running node has shard " + merged.id()
-                        + ", it is given up with all writes since its merge, and the keys of shard "
-                        + partner.shard().id()
-                        + " get a new shard. To keep these writes, start its nodes, or restore it from a log archive.");
-            }
-        }
+    private void warnOfMerges(Set<Integer> recovered, ShardClient shards) {
+        recovered.forEach(id -> shards.copies().donorWarnings(id).forEach(console::say));
+        ShardStatus status = shards.status();
         for (ShardJob job : status.jobs()) {
             Integer partner = job.partner();
             ShardStatus.Shard source = partner == null ? null : status.shard(partner);

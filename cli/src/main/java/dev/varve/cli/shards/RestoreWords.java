@@ -15,8 +15,12 @@ final class RestoreWords {
 
     private RestoreWords() {}
 
-    /** Returns the lines that precede the question. */
-    static List<String> warnings(ShardRestoreAnswer answer) {
+    /**
+     * Returns the lines that precede the question.
+     *
+     * @param donors names the replicas of older shards that have keys of the range; empty if there are none
+     */
+    static List<String> warnings(ShardRestoreAnswer answer, String donors) {
         ShardRestore plan = answer.restore();
         String shard = "shard " + plan.shard();
         Instant last = plan.lastEntry();
@@ -44,6 +48,12 @@ final class RestoreWords {
                             ? "Put these keys back afterwards, with 'varve restore --into'."
                             : "To get all keys, first run 'varve restore REPOSITORY --shard " + plan.shard()
                                     + " --data DIR' on that node."));
+        }
+        if (!donors.isEmpty()) {
+            lines.add("Warning: older replicas still have keys of this range"
+                    + (last == null ? "" : ", perhaps with later writes than the archive") + ": " + donors
+                    + ". The new shard does not get these keys. The nodes save copies, and 'varve restore COPY --all"
+                    + " --into URL' puts the keys back.");
         }
         lines.add("Warning: this cannot be undone. All other replicas of " + shard
                 + " are deleted, also if their nodes come back.");

@@ -390,6 +390,23 @@ class ShardsCommandTest {
     }
 
     @Test
+    void aRecoveryWarnsOfTheReplicasOfOlderShards() {
+        List<RecoveryCopy> donor = List.of(new RecoveryCopy(2, "c", "/data/shards/2.saved-1-9", 0, 1000, null));
+        changeAnswer =
+                RecoveryCopy.addTo(new ShardRestore(3, "c", 1, 3, Instant.EPOCH, false, null, true).toJson(), donor);
+        assertThat(shell.run("shards", "recover", "3", "--from=c", "--restored", "--yes"))
+                .isZero();
+        assertThat(shell.err()).contains("later writes than the archive: shard 2 on node c", "restore COPY");
+        assertThat(shell.out()).contains("Node c keeps a copy of shard 2 in /data/shards/2.saved-1-9");
+
+        lists.add(status(List.of(), shard(3, null, null, "c:behind")));
+        changeAnswer =
+                RecoveryCopy.addTo(new ShardRecovery(3, "c", 1, Instant.EPOCH, List.of(), false).toJson(), donor);
+        assertThat(shell.run("shards", "recover", "3", "--from=c", "--dry-run")).isZero();
+        assertThat(shell.err()).contains("such as shard 2 on node c", "restore it from a log archive");
+    }
+
+    @Test
     void theRecoveryOfALostShardShowsTheEndOfItsArchiveAndAsks() {
         changeAnswer = new ShardRestoreAnswer(
                         new ShardRestore(3, "c", 1, 1, Instant.parse("2026-12-30T03:12:07.250Z"), true, null, false),

@@ -92,6 +92,11 @@ public record Descriptor(
         return mergedInto == null ? range : mergedInto.formerRange(id);
     }
 
+    /** Returns the keys that a replica has completely. The retired target of a merge keeps those of both partners. */
+    public KeyRange storedRange() {
+        return mergedInto != null && mergedInto.target() == id ? mergedInto.range() : lastRange();
+    }
+
     /** Returns false for {@link #UNSHARDED}, and for a {@link #standIn}. */
     public boolean isSharded() {
         return version > 0;
@@ -107,9 +112,9 @@ public record Descriptor(
         return contains(range, keys);
     }
 
-    /** Returns whether a range lies within the {@link #lastRange}. */
-    public boolean had(KeyRange keys) {
-        return contains(lastRange(), keys);
+    /** Returns whether a range lies within the {@link #storedRange}. */
+    public boolean stores(KeyRange keys) {
+        return contains(storedRange(), keys);
     }
 
     private static boolean contains(KeyRange range, KeyRange keys) {

@@ -1,5 +1,6 @@
 package dev.varve.commands.shards;
 
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
@@ -22,6 +23,11 @@ public interface ShardCalls {
      *     {@link ShardReply.Unavailable} at once if no leader is known, and after some seconds without an answer
      */
     void call(int shard, ShardRequest request, Consumer<ShardReply> reply);
+
+    /** Returns the shards that a recovery may have made from a replica of a shard, with its prepared rows. */
+    default List<Integer> heirsOf(int shard) {
+        return List.of();
+    }
 
     /** Like {@link #call}, for a scan. A shard refuses it if the sender lacks a change of users. */
     default void scan(int shard, CheckedScan request, Consumer<ShardReply> reply) {

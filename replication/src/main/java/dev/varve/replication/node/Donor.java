@@ -2,6 +2,7 @@ package dev.varve.replication.node;
 
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.PreparedRow;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.engine.StagedStore;
 import dev.varve.storage.engine.StateMachine;
@@ -19,10 +20,13 @@ import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
 
 /**
- * Stages the store of a shard from a replica that has its keys: an ancestor, a partner of a lost merge, or an older
+ * Stages the store of a shard from a replica that has its keys: one of any shard that had them earlier, or an older
  * replica of the shard itself. The replica stays as it is. Its methods wait for the disk.
  */
 final class Donor {
+
+    /** The last entry and the last revision that are replayed. */
+    private record Cut(long index, long revision) {}
 
     private Donor() {}
 
@@ -31,43 +35,49 @@ final class Donor {
         StateMachine state = donor.state();
         try (StagedStore copy = StagedStore.ofCheckpoint(staged, state)) {
             StoreRestore store = copy.store();
-            requireKeys(store.state(), state.shard(), heir);
-            long lastRevision = Long.MAX_VALUE;
-            for (long index = store.end().lastIndex() + 1;
-                    index <= state.log().lastIndex() && lastRevision == Long.MAX_VALUE;
-                    index++) {
-                LogEntry entry = state.log().entry(index);
-                if (entry == null) {
-                    throw new IOException("the log of shard " + state.shard() + " lacks entry " + index);
-                }
-                lastRevision = lastRevisionWithKeys(entry, state.shard(), heir);
-                store.replay(entry, lastRevision);
+            Cut cut = cut(state, store, heir.range());
+            for (long index = store.end().lastIndex() + 1; index <= cut.index; index++) {
+                store.replay(entry(state, index), index == cut.index ? cut.revision : Long.MAX_VALUE);
             }
             store.write(thawing(store.state(), heir.addTo(new FrameEncoder(0))));
             store.stage(staged, heir.id(), donor.incarnation());
         }
     }
 
-    /** The replica may have applied a split since it was chosen. A retired one trims nothing. */
-    private static void requireKeys(StateMachine state, int donor, Descriptor heir) throws IOException {
-        StateMachine.Found row = state.get(Frames.SYSTEM, Descriptor.key(donor), Long.MAX_VALUE, false);
-        if (row == null || !Descriptor.decode(row.value()).had(heir.range())) {
-            throw new IOException("the replica of shard " + donor + " no longer has these keys");
-        }
-    }
-
-    /** The replay ends before the write by which the donor gives keys of the heir away, since a trim may follow. */
-    private static long lastRevisionWithKeys(LogEntry entry, int donor, Descriptor heir) throws IOException {
-        long revision = entry.firstRevision() - 1;
-        for (FrameCursor frames = FrameCursor.trusted(entry.payload());
-                entry.type() == RecordType.WRITES && frames.next(); ) {
-            revision = frames.revisionAfter(revision);
-            Descriptor written = Descriptor.writtenBy(frames, donor);
-            if (written != null && !written.has(heir.range())) {
-                return revision - 1;
+    /**
+     * Finds the latest state that has all keys. It precedes the write by which the donor gives some of them away, since
+     * a trim may follow. The target of a merge has the keys of its source just before its decision.
+     */
+    private static Cut cut(StateMachine donor, StoreRestore checkpoint, KeyRange keys) throws IOException {
+        StateMachine.Found row =
+                checkpoint.state().get(Frames.SYSTEM, Descriptor.key(donor.shard()), Long.MAX_VALUE, false);
+        boolean hasKeys = row != null && Descriptor.decode(row.value()).stores(keys);
+        Cut cut = hasKeys ? new Cut(donor.log().lastIndex(), Long.MAX_VALUE) : null;
+        for (long index = checkpoint.end().lastIndex() + 1; index <= donor.log().lastIndex(); index++) {
+            LogEntry entry = entry(donor, index);
+            long revision = entry.firstRevision() - 1;
+            for (FrameCursor frames = FrameCursor.trusted(entry.payload());
+                    entry.type() == RecordType.WRITES && frames.next(); ) {
+                revision = frames.revisionAfter(revision);
+                Descriptor written = Descriptor.writtenBy(frames, donor.shard());
+                if (written != null && !written.has(keys) && (hasKeys || written.stores(keys))) {
+                    cut = new Cut(index, revision - 1);
+                    hasKeys = false;
+                }
             }
         }
-        return Long.MAX_VALUE;
+        if (cut == null) { // The replica may have applied a split since it was chosen.
+            throw new IOException("the replica of shard " + donor.shard() + " no longer has these keys");
+        }
+        return cut;
+    }
+
+    private static LogEntry entry(StateMachine donor, long index) throws IOException {
+        LogEntry entry = donor.log().entry(index);
+        if (entry == null) {
+            throw new IOException("the log of shard " + donor.shard() + " lacks entry " + index);
+        }
+        return entry;
     }
 
     /** Adds the delete of the row that has frozen the donor for a merge. Other prepared rows get their outcome. */

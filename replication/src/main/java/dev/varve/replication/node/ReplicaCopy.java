@@ -17,6 +17,7 @@ import org.slf4j.LoggerFactory;
  * @param trouble why there is no copy, or null
  */
 public record ReplicaCopy(
+        int shard,
         String node,
         @Nullable String path,
         long sizeBytes,
@@ -25,8 +26,8 @@ public record ReplicaCopy(
 
     private static final Logger logger = LoggerFactory.getLogger(ReplicaCopy.class);
 
-    public static ReplicaCopy failed(String node, String trouble) {
-        return new ReplicaCopy(node, null, 0, 0, trouble);
+    public static ReplicaCopy failed(int shard, String node, String trouble) {
+        return new ReplicaCopy(shard, node, null, 0, 0, trouble);
     }
 
     /**
@@ -48,13 +49,13 @@ public record ReplicaCopy(
             if (writes && copy.sizeBytes() > 0) {
                 logger.info("saved a copy of {} from before its recovery in {}", name, path);
             }
-            return new ReplicaCopy(node.options().node(), path, copy.sizeBytes(), copy.roomBytes(), null);
+            return new ReplicaCopy(shard, node.options().node(), path, copy.sizeBytes(), copy.roomBytes(), null);
         } catch (IOException e) {
             String trouble = IoErrors.isDiskFull(e) ? "its disk is full" : IoErrors.describe(e);
             if (writes) {
                 logger.warn("this node cannot keep a copy of {} from before its recovery: {}", name, trouble);
             }
-            return failed(node.options().node(), trouble);
+            return failed(shard, node.options().node(), trouble);
         }
     }
 

@@ -166,7 +166,7 @@ public final class ShardControl {
                                 time(plan.survivor().lastMicros()),
                                 plan.lostNodes(),
                                 confirmed),
-                        copies(plan.survivor().descriptor().id(), saved)));
+                        copies(saved)));
     }
 
     /**
@@ -191,13 +191,13 @@ public final class ShardControl {
                                         .map(keys ->
                                                 new Event.Range(bound(keys.start(), caller), bound(keys.end(), caller)))
                                         .toList()),
-                        copies(shard, saved)));
+                        copies(saved)));
     }
 
-    private static List<RecoveryCopy> copies(int shard, AtomicReference<List<ReplicaCopy>> saved) {
+    private static List<RecoveryCopy> copies(AtomicReference<List<ReplicaCopy>> saved) {
         return Objects.requireNonNull(saved.get()).stream()
                 .map(copy -> new RecoveryCopy(
-                        shard, copy.node(), copy.path(), copy.sizeBytes(), copy.roomBytes(), copy.trouble()))
+                        copy.shard(), copy.node(), copy.path(), copy.sizeBytes(), copy.roomBytes(), copy.trouble()))
                 .toList();
     }
 

@@ -54,11 +54,17 @@ final class CopyRequests {
         List<String> reachable = host.members().reachable();
         nodes.removeIf(node -> !node.equals(host.node()) && !reachable.contains(node));
         nodes.addAll(known);
+        return askOnly(shard, nodes, writes, deadline);
+    }
+
+    /** Like {@link #ask}, but for exactly these nodes. */
+    List<ReplicaCopy> askOnly(int shard, Set<String> nodes, boolean writes, Deadline deadline) {
         Peers.Answers<Optional<ReplicaCopy>> answers = host.peers()
                 .all(nodes, ShardHost.NODE, CALL, new Save(shard, writes), deadline.minus(deadline.leftMillis() / 2));
         Map<String, ReplicaCopy> copies = new TreeMap<>();
         answers.values().forEach((node, answer) -> answer.ifPresent(copy -> copies.put(node, copy)));
-        answers.failures().forEach((node, failure) -> copies.put(node, ReplicaCopy.failed(node, trouble(failure))));
+        answers.failures()
+                .forEach((node, failure) -> copies.put(node, ReplicaCopy.failed(shard, node, trouble(failure))));
         return List.copyOf(copies.values());
     }
 
@@ -70,6 +76,7 @@ final class CopyRequests {
 
     private static BodyWriter write(BodyWriter out, Optional<ReplicaCopy> answer) {
         return answer.map(copy -> out.flag(true)
+                        .i32(copy.shard())
                         .text(copy.node())
                         .optionalText(copy.path())
                         .i64(copy.sizeBytes())
@@ -80,7 +87,8 @@ final class CopyRequests {
 
     private static Optional<ReplicaCopy> read(BodyReader in) {
         return in.flag()
-                ? Optional.of(new ReplicaCopy(in.text(), in.optionalText(), in.i64(), in.i64(), in.optionalText()))
+                ? Optional.of(
+                        new ReplicaCopy(in.i32(), in.text(), in.optionalText(), in.i64(), in.i64(), in.optionalText()))
                 : Optional.empty();
     }
 }

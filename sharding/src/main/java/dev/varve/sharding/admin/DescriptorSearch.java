@@ -1,21 +1,27 @@
 package dev.varve.sharding.admin;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.ShardView;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.sharding.catalogue.MapKeeper;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.KnownShards;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.engine.StateMachine;
+import dev.varve.storage.format.Epochs;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
+import java.util.Optional;
 
 /** Asks all nodes what they know of a shard. Any of them may be the last one to know a split or merge. Thread-safe. */
 final class DescriptorSearch {
@@ -37,7 +43,7 @@ final class DescriptorSearch {
     DescriptorSearch(ShardHost host, MapKeeper keeper) {
         this.host = host;
         this.keeper = keeper;
-        host.serve(CALL, shard -> CompletableFuture.completedFuture(own(shard)));
+        host.serve(CALL, shard -> host.peers().tasks().startOnDisk(() -> own(shard)));
     }
 
     /** Waits for the answers. */
@@ -56,6 +62,7 @@ final class DescriptorSearch {
         host.replicas().stream()
                 .filter(replica -> replica.shardView().trouble() == null)
                 .forEach(replica -> all.add(replica.shardView().descriptor()));
+        host.replicas().forEach(replica -> inherited(replica, shard).ifPresent(all::add));
         List<Integer> line = new KnownShards(map.catalogue(), all).line(shard);
         return all.stream()
                 .filter(each -> each.id() == shard
@@ -65,6 +72,18 @@ final class DescriptorSearch {
                                 .anyMatch(merge -> merge.source() == shard || merge.merged() == shard))
                 .distinct()
                 .toList();
+    }
+
+    /** A younger shard has the descriptor of its split. The map forgets that when an older shard is recovered. */
+    private Optional<Descriptor> inherited(ShardReplica replica, int shard) {
+        StateMachine state = replica.store().state();
+        try {
+            return replica.shard() > shard && Epochs.of(state.appliedTerm()) >= host.epoch(shard)
+                    ? Optional.ofNullable(ShardView.descriptorIn(state, shard))
+                    : Optional.empty();
+        } catch (IOException | StoreException e) { // Such as a replica that has just been closed.
+            return Optional.empty();
+        }
     }
 
     private static BodyWriter write(BodyWriter out, List<Descriptor> descriptors) {

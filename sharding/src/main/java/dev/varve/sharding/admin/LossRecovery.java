@@ -8,6 +8,7 @@ import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.node.LostShards.Archive;
 import dev.varve.replication.node.ReplicaCopy;
 import dev.varve.replication.node.ShardHost;
+import dev.varve.replication.node.Survivor;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Peers;
@@ -15,15 +16,20 @@ import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.MapKeeper;
+import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.JobHandlers;
+import dev.varve.sharding.jobs.KnownShards;
 import dev.varve.sharding.jobs.LossCheck;
 import dev.varve.sharding.jobs.LossPlan;
 import dev.varve.sharding.jobs.RecoveryCheck;
 import dev.varve.sharding.jobs.RequestCheck;
+import dev.varve.sharding.jobs.SalvageCheck;
 import dev.varve.sharding.jobs.Successors;
 import dev.varve.sharding.jobs.Survey;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -53,6 +59,12 @@ final class LossRecovery {
     private final JobHandlers jobs;
     private final Recovery recovery;
 
+    /**
+     * @param replicas those of the shard itself
+     * @param donors replicas of older shards with some of its keys. They are deleted once the shard has a leader
+     */
+    private record Found(LossPlan plan, Collection<Survivor> replicas, List<Survivor> donors) {}
+
     LossRecovery(ShardHost host, MapKeeper keeper, JobHandlers jobs, Recovery recovery) {
         this.host = host;
         this.peers = host.peers();
@@ -74,8 +86,20 @@ final class LossRecovery {
         LossPlan plan;
         do {
             Deadline patience = JobRequests.patience(deadline);
-            plan = Recovery.patiently(patience, () -> plan(shard, node, isEmpty, sender, deadline, patience));
-            saved.accept(recovery.copies().ask(shard, node == null ? Set.of() : Set.of(node), confirmed, deadline));
+            Found found = Recovery.patiently(patience, () -> plan(shard, node, isEmpty, sender, deadline, patience));
+            plan = found.plan;
+            List<ReplicaCopy> copies = new ArrayList<>(
+                    recovery.copies().ask(shard, node == null ? Set.of() : Set.of(node), confirmed, deadline));
+            for (Survivor donor : found.donors) {
+                copies.addAll(
+                        recovery.copies().askOnly(donor.descriptor().id(), Set.of(donor.node()), confirmed, deadline));
+            }
+            saved.accept(copies);
+            if (confirmed && plan.row().isRetired()) {
+                recovery.outcomes().deliver(found.replicas, deadline);
+            } else if (confirmed) {
+                recovery.announceDecisions(_ -> false, deadline);
+            }
         } while (confirmed && !recovery.reserve(plan.row(), sender, deadline));
         String chosen = plan.node();
         if (confirmed && chosen != null) {
@@ -86,7 +110,7 @@ final class LossRecovery {
         return plan;
     }
 
-    private LossPlan plan(
+    private Found plan(
             int shard, @Nullable String node, boolean isEmpty, Sender sender, Deadline deadline, Deadline patience) {
         peers.tasks().runOnDisk(() -> jobs.checkRights(sender));
         if (shard == Descriptor.ROOT) {
@@ -97,8 +121,11 @@ final class LossRecovery {
         }
         List<String> nodes = recovery.nodes(shard);
         Catalogue catalogue = keeper.catalogue();
-        LossPlan ofGap = isEmpty && !catalogue.shards().contains(shard) ? Successors.empty(node, catalogue) : null;
-        RecoveryCheck.checkBasics(ofGap == null ? shard : Descriptor.ROOT, node, catalogue, nodes);
+        boolean isListed = catalogue.shards().contains(shard);
+        ShardMap.Shard mapped = keeper.map().shard(shard);
+        boolean isMerged = mapped != null && mapped.descriptor().mergedFrom() != null; // A recovered root may lack it.
+        LossPlan ofGap = isEmpty && !isListed && !isMerged ? Successors.empty(node, catalogue) : null;
+        RecoveryCheck.checkBasics(ofGap == null && !isMerged ? shard : Descriptor.ROOT, node, catalogue, nodes);
         Recovery.Inspection replicas = recovery.inspect(nodes, shard);
         DescriptorSearch.Found found = recovery.search().ask(replicas.answering(), shard);
         found.failures().forEach((name, failure) -> {
@@ -116,16 +143,22 @@ final class LossRecovery {
             recovery.requireSalvage(replicas.answering());
         }
         long incarnation = Survey.root(host).store().incarnation();
+        SalvageCheck salvage = recovery.salvageCheck(shard, node, found.known(), catalogue, replicas);
+        // An archive may know better than a job how that has ended.
+        KnownShards known = isEmpty ? salvage.known() : found.known();
         LossPlan plan = ofGap != null
                 ? ofGap
-                : new LossCheck(shard, replicas.survivors(), found.known(), catalogue, incarnation)
+                : new LossCheck(shard, replicas.survivors(), known, catalogue, incarnation)
                         .plan(node, isEmpty ? null : (name, id) -> archive(name, id, deadline));
         Successors.requireNoDonor(
                 plan.row().descriptor().lastRange(),
                 catalogue,
                 id -> recovery.inspect(nodes, id).survivors());
         jobs.survey().checkRecovery(plan.row());
-        return plan;
+        return new Found(
+                plan,
+                replicas.survivors().values(),
+                plan.row().isRetired() ? List.of() : salvage.donorsOf(plan.row().descriptor()));
     }
 
     private @Nullable Archive archive(String node, int shard, Deadline deadline) {

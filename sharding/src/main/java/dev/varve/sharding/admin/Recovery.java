@@ -2,9 +2,11 @@ package dev.varve.sharding.admin;
 
 import dev.varve.commands.Sender;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.ShardCalls;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.Decision;
 import dev.varve.replication.node.ReplicaCopy;
 import dev.varve.replication.node.ShardHost;
 import dev.varve.replication.node.Survivor;
@@ -28,6 +30,7 @@ import dev.varve.sharding.jobs.RequestCheck;
 import dev.varve.sharding.jobs.Salvage;
 import dev.varve.sharding.jobs.SalvageCheck;
 import dev.varve.sharding.jobs.Survey;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.io.IoErrors;
@@ -40,6 +43,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
@@ -69,6 +73,12 @@ final class Recovery {
 
         /** Asks to grant an epoch of the root to the replica on one node. */
         record Claim(int epoch, String node) implements Question {}
+
+        /** Asks for the {@link Decision}s in the node's replica of a shard. */
+        record Decisions(int shard) implements Question {}
+
+        /** Asks to answer with these decisions for their home, once that is gone. */
+        record Remember(List<Decision> decisions) implements Question {}
     }
 
     static final Rpc<Question, byte[]> CALL =
@@ -88,6 +98,7 @@ final class Recovery {
     private final DescriptorSearch search;
     private final CopyRequests copies;
     private final Rebirths rebirths;
+    private final Outcomes outcomes;
     private final RandomGenerator random;
 
     /** The last claim to the root that this node has granted. Guarded by the monitor. */
@@ -105,7 +116,13 @@ final class Recovery {
     /** @param survivors the usable replicas of a group, by their nodes */
     record Inspection(Map<String, Survivor> survivors, Set<String> answering) {}
 
-    Recovery(ShardHost host, MapKeeper keeper, JobHandlers jobs, JobRequests requests, RandomGenerator random) {
+    Recovery(
+            ShardHost host,
+            MapKeeper keeper,
+            JobHandlers jobs,
+            JobRequests requests,
+            ShardCalls calls,
+            RandomGenerator random) {
         this.host = host;
         this.peers = host.peers();
         this.keeper = keeper;
@@ -114,6 +131,7 @@ final class Recovery {
         this.search = new DescriptorSearch(host, keeper);
         this.copies = new CopyRequests(host, keeper);
         this.rebirths = new Rebirths(host, keeper, requests);
+        this.outcomes = new Outcomes(host, keeper, calls);
         this.random = random;
         host.serve(CALL, question -> peers.tasks().startOnDisk(() -> answer(question)));
     }
@@ -128,6 +146,10 @@ final class Recovery {
 
     CopyRequests copies() {
         return copies;
+    }
+
+    Outcomes outcomes() {
+        return outcomes;
     }
 
     /** See {@link ShardAdmin#recover}. Waits. */
@@ -150,6 +172,10 @@ final class Recovery {
                 return found.plan;
             }
             Survivor survivor = found.plan.survivor();
+            if (shard != Descriptor.ROOT) {
+                boolean goes = found.salvage != null && found.salvage.givesUpDonor();
+                announceDecisions(id -> goes && id == survivor.descriptor().id(), deadline);
+            }
             String member = found.row.voters().getFirst();
             int epoch = found.plan.epoch();
             if (shard == Descriptor.ROOT) {
@@ -172,6 +198,23 @@ final class Recovery {
                     deadline.minus(ANSWER_MILLIS));
             return found.plan;
         }
+    }
+
+    /** The next shard to get a leader may ask a gone home, whose replicas are deleted once their keys are served. */
+    void announceDecisions(IntPredicate isAboutToGo, Deadline deadline) {
+        Catalogue catalogue = keeper.catalogue();
+        if (Survey.root(host).level() < Catalogue.MERGE_LEVEL) {
+            return;
+        }
+        var _ = patiently(JobRequests.patience(deadline), () -> {
+            for (int home : jobs.survey().shardsNear(KeyRange.all())) {
+                if (catalogue.isGone(home) || isAboutToGo.test(home)) {
+                    Inspection replicas = inspect(nodes(home), home);
+                    outcomes.announce(replicas.survivors.values(), replicas.answering);
+                }
+            }
+            return true;
+        });
     }
 
     /** Has the row of a shard written. Returns false if a merge had to end first, so that the plan is out of date. */
@@ -207,22 +250,19 @@ final class Recovery {
         }
         Catalogue catalogue = keeper.catalogue();
         List<String> nodes = nodes(shard);
+        // Any id without a shard stands for a range without one.
+        boolean namesGap =
+                shard != Descriptor.ROOT && !isPreview && !catalogue.shards().contains(shard);
         // A root without a leader may have yet to apply the rows of the newest shards.
         if (catalogue.isEnabled() || !enablesShards(nodes)) {
-            RecoveryCheck.checkBasics(isPreview ? Descriptor.ROOT : shard, from, catalogue, nodes);
+            RecoveryCheck.checkBasics(isPreview || namesGap ? Descriptor.ROOT : shard, from, catalogue, nodes);
         }
         Inspection replicas = inspect(nodes, shard);
         Map<String, Survivor> survivors = replicas.survivors;
         KnownShards known = search.ask(replicas.answering, shard).known(); // Older nodes know no merge.
         if (shard != Descriptor.ROOT) {
-            Map<Integer, Map<String, Survivor>> inspected = new HashMap<>(Map.of(shard, survivors));
-            SalvageCheck check = new SalvageCheck(
-                    shard,
-                    from == null ? host.node() : from,
-                    known,
-                    catalogue,
-                    other -> inspected.computeIfAbsent(other, _ -> inspect(replicas.answering, other).survivors));
-            Salvage salvage = check.plan();
+            SalvageCheck check = salvageCheck(shard, from, known, catalogue, replicas);
+            Salvage salvage = namesGap ? check.ofGap() : check.plan();
             if (salvage != null) {
                 String donor = salvage.donor().node();
                 requireSalvage(replicas.answering);
@@ -232,6 +272,8 @@ final class Recovery {
                             "Recover from node '" + donor + "'");
                 }
                 return new Found(salvage.plan(shard), salvage.row(), Set.of(donor), salvage);
+            } else if (namesGap) {
+                RecoveryCheck.checkBasics(shard, from, catalogue, nodes);
             }
             known = check.known();
         }
@@ -244,6 +286,19 @@ final class Recovery {
             jobs.survey().checkRecovery(row);
         }
         return new Found(plan, row, survivors.keySet(), null);
+    }
+
+    /** Returns a check that inspects the replicas of other shards when it needs them, and each of them once. */
+    SalvageCheck salvageCheck(
+            int shard, @Nullable String from, KnownShards known, Catalogue catalogue, Inspection replicas) {
+        Map<Integer, Map<String, Survivor>> inspected = new HashMap<>(Map.of(shard, replicas.survivors));
+        return new SalvageCheck(
+                shard,
+                from == null ? host.node() : from,
+                known,
+                catalogue,
+                other -> inspected.computeIfAbsent(other, _ -> inspect(replicas.answering, other).survivors),
+                jobs.survey()::shardsNear);
     }
 
     /** Older nodes would neither make such a replica, nor route requests to it. */
@@ -361,16 +416,19 @@ final class Recovery {
     // ---- Answers to other nodes ----
 
     private byte[] answer(Question question) {
-        return switch (question) {
-            case Question.Inspect(int shard) -> inspectOwn(shard);
-            case Question.Claim claim -> grant(claim);
-        };
-    }
-
-    private byte[] inspectOwn(int shard) {
         try {
-            Survivor survivor = host.survivor(shard);
-            return survivor == null ? NOTHING : survivor.encode();
+            return switch (question) {
+                case Question.Inspect(int shard) -> {
+                    Survivor survivor = host.survivor(shard);
+                    yield survivor == null ? NOTHING : survivor.encode();
+                }
+                case Question.Claim claim -> grant(claim);
+                case Question.Decisions(int shard) -> outcomes.own(shard);
+                case Question.Remember(List<Decision> decisions) -> {
+                    outcomes.remember(decisions);
+                    yield NOTHING;
+                }
+            };
         } catch (IOException e) {
             throw new StoreException(Kind.IO, "it cannot read its log: " + IoErrors.describe(e), e);
         }
@@ -389,6 +447,8 @@ final class Recovery {
         return switch (question) {
             case Question.Inspect(int shard) -> out.u8(1).i32(shard);
             case Question.Claim(int epoch, String node) -> out.u8(2).i32(epoch).text(node);
+            case Question.Decisions(int shard) -> out.u8(3).i32(shard);
+            case Question.Remember(List<Decision> decisions) -> Decision.write(out.u8(4), decisions);
         };
     }
 
@@ -397,6 +457,8 @@ final class Recovery {
         return switch (kind) {
             case 1 -> new Question.Inspect(in.i32());
             case 2 -> new Question.Claim(in.i32(), in.text());
+            case 3 -> new Question.Decisions(in.i32());
+            case 4 -> new Question.Remember(Decision.read(in));
             default -> throw new IllegalArgumentException("unknown kind of question: " + kind);
         };
     }

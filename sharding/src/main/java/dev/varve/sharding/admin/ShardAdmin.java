@@ -1,6 +1,9 @@
 package dev.varve.sharding.admin;
 
 import dev.varve.commands.Sender;
+import dev.varve.commands.shards.AttemptId;
+import dev.varve.commands.shards.ShardCalls;
+import dev.varve.commands.shards.ShardRequest;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.node.ReplicaCopy;
 import dev.varve.replication.node.ShardHost;
@@ -56,10 +59,15 @@ public final class ShardAdmin {
      * @param zone that of the node, or empty
      */
     public static ShardAdmin start(
-            ShardHost host, MapKeeper keeper, Environment environment, String zone, JobListener listener) {
+            ShardHost host,
+            MapKeeper keeper,
+            ShardCalls calls,
+            Environment environment,
+            String zone,
+            JobListener listener) {
         JobHandlers jobs = new JobHandlers(host, keeper, environment, zone, listener);
         JobRequests requests = new JobRequests(host, keeper, jobs, environment.random());
-        Recovery recovery = new Recovery(host, keeper, jobs, requests, environment.random());
+        Recovery recovery = new Recovery(host, keeper, jobs, requests, calls, environment.random());
         LossRecovery losses = new LossRecovery(host, keeper, jobs, recovery);
         return new ShardAdmin(new Node(host.peers(), keeper, requests, recovery, losses));
     }
@@ -170,6 +178,13 @@ public final class ShardAdmin {
                 sender,
                 node -> node.losses.recover(
                         shard, from, isEmpty, confirmed, sender, node.peers.at(deadlineNanos), saved));
+    }
+
+    /** Returns the commit revision of an attempt if a recovery has found its decision, and otherwise "aborted". */
+    public long outcomeInGoneHome(AttemptId attempt) {
+        return node == null
+                ? ShardRequest.Finish.ABORTED
+                : node.recovery.outcomes().inGoneHome(attempt);
     }
 
     /** Forbids splits inside a prefix. A split prefix raises the cluster to level 9, and the balancer then joins it. */

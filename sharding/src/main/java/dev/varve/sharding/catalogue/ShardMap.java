@@ -162,6 +162,26 @@ public final class ShardMap {
         return retired.contains(id);
     }
 
+    /**
+     * Returns the present shards that a recovery may have made from a replica of a shard. That shard is then recovered,
+     * retired or gone itself. The range of a gone shard is unknown, so all younger shards count.
+     */
+    public List<Integer> heirsOf(int id) {
+        if (catalogue.epoch(id) == 0 && !isRetired(id) && !catalogue.isGone(id)) {
+            return List.of();
+        }
+        Shard donor = byId.get(id);
+        return ordered.stream()
+                .filter(shard -> shard.id() > id && (donor == null || hasHad(donor.descriptor, shard.range())))
+                .map(Shard::id)
+                .toList();
+    }
+
+    private static boolean hasHad(Descriptor shard, KeyRange keys) {
+        return shard.lastRange().overlaps(keys)
+                || shard.children().stream().anyMatch(child -> child.range().overlaps(keys));
+    }
+
     /** Returns whether this map has a descriptor or a newer one of its shard, or knows that the shard is gone. */
     boolean knows(Descriptor descriptor) {
         Shard shard = byId.get(descriptor.id());

@@ -179,7 +179,9 @@ public final class RecoveryCheck {
             throw hasMajority(wanted.id());
         } else if (Successors.isNew(wanted, catalogue)) {
             return Successors.listing(wanted, catalogue, picture);
-        } else if (!catalogue.shards().contains(wanted.id()) && !catalogue.isGone(wanted.id())) {
+        } else if (!catalogue.shards().contains(wanted.id())
+                && !catalogue.isGone(wanted.id())
+                && !mayBeUnlisted(wanted, catalogue)) {
             throw later("another shard has been created since the check");
         }
         boolean isLost = RestoredRow.isAwaited(wanted.voters());
@@ -207,8 +209,21 @@ public final class RecoveryCheck {
         if (repair != null) {
             changes.add(repair.cancelled(picture.nowMicros(), "the shard was recovered"));
         }
+        if (isLost) {
+            changes.addAll(Successors.listingChild(listed, catalogue));
+        }
         changes.add(listed);
         return changes;
+    }
+
+    /** A recovered root lists no shard without a replica, if only the stores of its children name it. */
+    private static boolean mayBeUnlisted(Catalogue.Listed wanted, Catalogue catalogue) {
+        Descriptor shard = wanted.descriptor();
+        return (shard.mergedFrom() != null || !catalogue.isGone(shard.parent()))
+                && RestoredRow.isAwaited(wanted.voters())
+                && catalogue.listed().stream()
+                        .noneMatch(row -> row.id() > shard.id()
+                                && row.descriptor().range().overlaps(shard.range()));
     }
 
     /** Returns the job of a shard after its recovery, or null if it goes on. A survivor's log may have its write. */

@@ -4,6 +4,7 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Merge;
 import dev.varve.commands.shards.RestoredRow;
 import dev.varve.replication.messages.MessageIds;
+import dev.varve.replication.node.ReplicaReport;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import java.util.ArrayList;
@@ -64,6 +65,44 @@ final class RecoverySteps {
             }
         }
         return null;
+    }
+
+    /**
+     * Returns the row of a child whose split the root has lost, and that the survivors of its ancestors lack too; or
+     * null. Their recovery would otherwise undo that split, and give up the writes of the child.
+     */
+    static Catalogue.@Nullable Listed lostChild(Catalogue catalogue, Picture picture) {
+        for (int shard : picture.groups()) {
+            for (NodeReport.Replica replica :
+                    isUnknown(shard, catalogue) ? picture.replicas(shard) : List.<NodeReport.Replica>of()) {
+                Descriptor child = replica.descriptor();
+                if (child != null
+                        && child.mergedFrom() == null
+                        && isMissedByAncestors(child, replica.epoch(), catalogue, picture)) {
+                    return new Catalogue.Listed(child, replica.voters(), replica.epoch());
+                }
+            }
+        }
+        return null;
+    }
+
+    private static boolean isMissedByAncestors(Descriptor child, int epoch, Catalogue catalogue, Picture picture) {
+        KnownShards known = MergeRecovery.known(catalogue, picture);
+        List<Descriptor> owners = known.shards().stream()
+                .filter(other -> other.id() < child.id() && other.has(Descriptor.start(child.lastRange())))
+                .toList();
+        return !child.isRetired()
+                && known.descriptor(child.id()) != null
+                && !known.isReplaced(child)
+                && !owners.isEmpty()
+                && owners.stream()
+                        .allMatch(owner -> isStopped(owner.id(), picture) && catalogue.epoch(owner.id()) <= epoch);
+    }
+
+    /** A replica that is being opened may still name the child. */
+    private static boolean isStopped(int shard, Picture picture) {
+        return picture.replicas(shard).stream()
+                .noneMatch(replica -> replica.leads() || replica.report().state() == ReplicaReport.State.OPENING);
     }
 
     /**

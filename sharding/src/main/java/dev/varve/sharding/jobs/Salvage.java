@@ -21,6 +21,11 @@ public record Salvage(Catalogue.Listed row, @Nullable Descriptor parent, Survivo
                 row.descriptor(), parent, row.epoch(), donor.descriptor().id());
     }
 
+    /** Returns whether the donor's shard becomes gone, as the parent of a successor. */
+    public boolean givesUpDonor() {
+        return parent == null && row.descriptor().parent() == donor.descriptor().id();
+    }
+
     /** Returns the plan for the shard that the operator has named. */
     public RecoveryPlan plan(int shard) {
         return new RecoveryPlan(shard, row.epoch(), donor, lostNodes);

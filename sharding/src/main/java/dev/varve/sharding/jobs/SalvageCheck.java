@@ -8,14 +8,16 @@ import dev.varve.commands.shards.MergePlan;
 import dev.varve.commands.shards.RestoredRow;
 import dev.varve.replication.node.Survivor;
 import dev.varve.sharding.catalogue.Catalogue;
+import dev.varve.sharding.catalogue.Gap;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.StoreException;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import java.util.function.IntFunction;
-import java.util.stream.Stream;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,22 +30,26 @@ public final class SalvageCheck {
     private final String preferred;
     private final Catalogue catalogue;
     private final IntFunction<Map<String, Survivor>> replicas;
+    private final Function<KeyRange, List<Integer>> near;
     private final KnownShards known;
 
     /**
      * @param preferred the node that is chosen if several have equal logs
      * @param replicas returns the usable replicas of any shard, by their nodes
+     * @param near returns the shards whose replicas may have keys of a range
      */
     public SalvageCheck(
             int shard,
             String preferred,
             KnownShards seen,
             Catalogue catalogue,
-            IntFunction<Map<String, Survivor>> replicas) {
+            IntFunction<Map<String, Survivor>> replicas,
+            Function<KeyRange, List<Integer>> near) {
         this.shard = shard;
         this.preferred = preferred;
         this.catalogue = catalogue;
         this.replicas = replicas;
+        this.near = near;
         List<Descriptor> all = new ArrayList<>(seen.shards());
         for (Job job : catalogue.runningJobs()) {
             Descriptor before = seen.descriptor(job.shard());
@@ -88,14 +94,20 @@ public final class SalvageCheck {
         if (newest == null) {
             return null;
         } else if (own == null) {
-            return merge == null ? fromAncestor(newest) : null;
+            return merge == null ? fromDonors(newest) : null;
         } else if (merge != null) {
-            return hasLostItsHeir(merge) ? successor(own, merge) : null;
+            return hasLostItsHeir(merge) ? successor(own, merge) : has(own, merge) ? null : ofUnlisted(merge.merged());
         }
         int epoch = RecoveryCheck.requireNoMajority(shard, replicas.apply(shard), catalogue);
         if (canGoOn(own)) {
-            requireNoDecisionBeside(newest);
+            requireNoMergeBeside(newest, own);
             return null;
+        }
+        for (Descriptor.Child child : newest.children()) {
+            Salvage first = child.id() < catalogue.nextShardId() ? ofUnlisted(child.id()) : null;
+            if (first != null) {
+                return first;
+            }
         }
         requireChildren(own, newest);
         return salvage(newest, known.descriptor(newest.parent()), own, epoch);
@@ -111,55 +123,140 @@ public final class SalvageCheck {
                 RecoveryCheck.lostNodes(donor, replicas.apply(id), donor.epoch()));
     }
 
-    /** Returns whether a log has each known split of its shard, and none that the cluster has given up. */
+    /** Returns whether a log has each known split and merge of its shard, and none that the cluster has given up. */
     private boolean canGoOn(Survivor replica) {
         Descriptor newest = known.descriptor(replica.descriptor().id());
+        Merge merge = known.mergeOf(replica.descriptor().id());
         return newest != null
+                && (merge == null || has(replica, merge))
                 && newest.children().stream().allMatch(child -> replica.hasSplitOff(child.id()))
                 && replica.unappliedChildren().stream()
                         .allMatch(child -> LossCheck.hasChild(newest, child) || !isAbandoned(child, replica));
     }
 
-    // ---- Splits that a replica lacks ----
+    private static boolean has(Survivor partner, Merge merge) {
+        return partner.last().isRetired() || partner.hasSplitOff(merge.merged());
+    }
 
-    /** A replica from before a split has the keys of the child too. */
-    private @Nullable Salvage fromAncestor(Descriptor lost) {
-        List<Integer> line = known.line(shard);
+    // ---- Shards and ranges without a replica ----
+
+    /** The shard keeps its id, and the part of its first donor. A new child gets the rest, and is recovered next. */
+    private @Nullable Salvage fromDonors(Descriptor lost) {
+        requireNoOtherFirst(lost);
+        Donors donors = donors(lost);
+        if (donors.haveAll()) {
+            List<Donors.Part> parts = donors.parts();
+            Descriptor heir = parts.size() == 1
+                    ? lost
+                    : Successors.divided(lost, Descriptor.start(parts.get(1).keys()), catalogue);
+            return salvage(
+                    heir, known.descriptor(lost.parent()), parts.getFirst().donor(), catalogue.epoch(lost.id()));
+        }
+        Catalogue.Listed row = catalogue.listed(lost.id());
+        if (row != null && row.epoch() > 0 && RestoredRow.isAwaited(row.voters())) { // Its store may be staged.
+            throw invalid(
+                    "no node that answers has a usable replica of shard " + lost.id()
+                            + ", whose last recovery was interrupted",
+                    "Run 'varve shards recover " + lost.id() + " --from "
+                            + catalogue.voters(lost.id()).getFirst() + " --restored'. If that is refused, "
+                            + RecoveryCheck.restore(lost.id()));
+        } else if (!donors.replicas().isEmpty()) {
+            throw onlyInPart(lost.id(), donors.replicas());
+        }
+        return null;
+    }
+
+    private void requireNoOtherFirst(Descriptor lost) {
+        List<Integer> line = known.line(lost.id());
         for (int id : line) {
             Survivor ancestor = best(id);
             if (ancestor != null
                     && ancestor.unappliedChildren().stream().anyMatch(line::contains)
                     && canGoOn(ancestor)) {
                 throw invalid(
-                        "shard " + shard + " gets its replica when shard " + id + " applies its log",
+                        "shard " + lost.id() + " gets its replica when shard " + id + " applies its log",
                         "Start or recover shard " + id + " first");
             }
         }
         Merge merge = lost.mergedFrom();
-        if (merge != null && isIntact(merge) && hasBothPartners(merge)) {
+        if (merge != null && isGivenUp(merge)) {
             throw invalid(
-                    "shard " + shard + " has no replica, but the shards that were merged into it have their keys",
+                    "shard " + lost.id() + " has no replica, but the shards that were merged into it have their keys",
                     "Recover the shards " + merge.target() + " and " + merge.source() + " first. Or "
-                            + RecoveryCheck.restore(shard));
+                            + RecoveryCheck.restore(lost.id()));
         }
-        for (int id : line) {
-            Map<String, Survivor> donors = new HashMap<>(replicas.apply(id));
-            donors.values().removeIf(replica -> !replica.descriptor().had(lost.range()));
-            Survivor donor = donors.get(RecoveryCheck.best(donors, preferred));
-            if (donor != null) {
-                return salvage(lost, known.descriptor(lost.parent()), donor, catalogue.epoch(shard));
+    }
+
+    /** The shard stays whole, so that a backup can restore it. */
+    private static StoreException onlyInPart(int lost, List<Survivor> donors) {
+        return invalid(
+                "no node that answers has a usable replica of shard " + lost + ", and older replicas have only a part"
+                        + " of its keys: "
+                        + donors.stream()
+                                .map(donor -> "shard " + donor.descriptor().id() + " on node '" + donor.node() + "'")
+                                .collect(Collectors.joining(", ")),
+                "Start a node that has one, or " + RecoveryCheck.restore(lost) + ". Without a backup, give --empty"
+                        + " instead of --restored. Either way the command saves a copy of each older replica, and"
+                        + " 'varve restore COPY --all --into URL' puts its keys back");
+    }
+
+    /** Returns the replicas of older shards that have the latest state of some keys of a lost shard. */
+    public List<Survivor> donorsOf(Descriptor lost) {
+        return donors(lost).replicas();
+    }
+
+    private Donors donors(Descriptor lost) {
+        Donors donors = new Donors(lost.range(), preferred);
+        for (int id : near.apply(lost.range())) {
+            if (id >= lost.id() || serves(id, lost.range())) {
+                continue;
+            }
+            for (Survivor replica : replicas.apply(id).values()) {
+                donors.add(replica);
+                Merge merge = replica.last().mergedInto();
+                if (merge != null && merge.target() == id && merge.merged() <= lost.id() && stands(merge, replica)) {
+                    donors.addTarget(replica, merge.merged());
+                }
             }
         }
-        Catalogue.Listed row = catalogue.listed(shard);
-        if (row != null && row.epoch() > 0 && RestoredRow.isAwaited(row.voters())) { // Its store may be staged.
-            throw invalid(
-                    "no node that answers has a usable replica of shard " + shard
-                            + ", whose last recovery was interrupted",
-                    "Run 'varve shards recover " + shard + " --from "
-                            + catalogue.voters(shard).getFirst() + " --restored'. If that is refused, "
-                            + RecoveryCheck.restore(shard));
+        return donors;
+    }
+
+    /** Returns whether a shard still takes writes of some keys. A store from its files would lose these. */
+    private boolean serves(int id, KeyRange keys) {
+        return !catalogue.isGone(id)
+                && replicas.apply(id).values().stream()
+                        .anyMatch(replica -> replica.leads()
+                                && replica.frozenTerm() == 0
+                                && replica.last().range().overlaps(keys));
+    }
+
+    /** A decision that is only logged may have been given up. The target's copy of its source is outdated then. */
+    private boolean stands(Merge merge, Survivor target) {
+        Survivor source = target.descriptor().isRetired() ? null : best(merge.source());
+        return source == null || !hasThawed(source, target, merge.merged());
+    }
+
+    /** Plans a successor for the first keys that have no shard, but a donor. Returns null if there are none. */
+    public @Nullable Salvage ofGap() {
+        for (Gap gap : Successors.gaps(catalogue)) {
+            int parent = catalogue.gone().highest();
+            List<Donors.Part> parts =
+                    donors(Successors.of(parent, gap.range(), catalogue)).parts();
+            if (!parts.isEmpty()) {
+                Donors.Part part = parts.getFirst();
+                return salvage(Successors.of(parent, part.keys(), catalogue), null, part.donor(), 0);
+            }
         }
         return null;
+    }
+
+    /** No list shows a shard that the root has lost, and that has no replica. So its donor stands for it. */
+    private @Nullable Salvage ofUnlisted(int id) {
+        Descriptor lost = known.descriptor(id);
+        return lost == null || catalogue.shards().contains(id) || known.mergeOf(id) != null || best(id) != null
+                ? null
+                : fromDonors(lost);
     }
 
     /** The new store replaces the donor, and drops the keys that the shard has given away. */
@@ -177,30 +274,27 @@ public final class SalvageCheck {
         }
     }
 
-    // ---- Merges whose shard is lost ----
+    // ---- Merges that only one partner has finished ----
 
-    /** The target is asked before the merged shard, so that a link in between is not missed. */
     private boolean hasLostItsHeir(Merge merge) {
         KeyRange range = merge.formerRange(shard);
-        if (known.shards().stream()
-                .noneMatch(other -> other.id() > shard && other.lastRange().overlaps(range))) {
-            return true;
-        }
-        Survivor target = best(merge.target());
-        return isIntact(merge)
-                && hasBothPartners(merge)
-                && !(target != null && target.unappliedChildren().contains(merge.merged()))
+        return known.shards().stream()
+                        .noneMatch(
+                                other -> other.id() > shard && other.lastRange().overlaps(range))
+                || isGivenUp(merge);
+    }
+
+    /**
+     * Returns whether a partner serves its keys again, since it was recovered while no running node knew the merge.
+     * The target is asked before the merged shard, so that a link in between is not missed.
+     */
+    private boolean isGivenUp(Merge merge) {
+        List<Integer> partners = List.of(merge.target(), merge.source());
+        return merge.first().equals(known.descriptor(merge.merged()))
+                && known.mergeOf(merge.merged()) == null
+                && partners.stream().allMatch(id -> !catalogue.isGone(id) && best(id) != null)
+                && partners.stream().anyMatch(id -> serves(id, merge.range()))
                 && best(merge.merged()) == null;
-    }
-
-    /** Returns whether the merged shard has been neither split nor merged again. */
-    private boolean isIntact(Merge merge) {
-        return merge.first().equals(known.descriptor(merge.merged())) && known.mergeOf(merge.merged()) == null;
-    }
-
-    /** With only one of them, the merged shard keeps its id, so that it can be restored from a backup. */
-    private boolean hasBothPartners(Merge merge) {
-        return Stream.of(merge.target(), merge.source()).allMatch(id -> !catalogue.isGone(id) && best(id) != null);
     }
 
     private Salvage successor(Survivor donor, Merge merge) {
@@ -240,12 +334,17 @@ public final class SalvageCheck {
                 || replicas.apply(source.descriptor().id()).values().stream().anyMatch(Survivor::leads);
     }
 
-    /** The target's copy has all writes of its source, also those that the source's own replica lacks. */
-    private void requireNoDecisionBeside(Descriptor source) {
+    /**
+     * A neighbour goes first if only its log has the merge. The target's copy has all writes of its source, also those
+     * that the source's own replica lacks. The finish of a source forbids its target to cancel the merge.
+     */
+    private void requireNoMergeBeside(Descriptor newest, Survivor own) {
         for (Descriptor other : known.shards()) {
-            Survivor target = Merge.areNeighbours(other.range(), source.range()) ? best(other.id()) : null;
-            Merge merge = target == null ? null : target.last().mergedInto();
-            if (merge != null && merge.source() == shard) {
+            Survivor partner = Merge.areNeighbours(other.range(), newest.range()) ? best(other.id()) : null;
+            Merge merge = partner == null ? null : partner.last().mergedInto();
+            if (merge != null
+                    && (merge.source() == shard
+                            || (merge.target() == shard && !has(own, merge) && !catalogue.isGone(merge.merged())))) {
                 throw invalid(
                         "the log of shard " + other.id() + " has a merge with shard " + shard,
                         "Start or recover shard " + other.id() + " first");

@@ -417,7 +417,8 @@ final class ShardJobs {
         }
         List<Catalogue.Change> merges = LostMerges.next(keeper.catalogue(), picture);
         if (merges.isEmpty()) {
-            Job lost = RecoverySteps.lostSplit(keeper.catalogue(), picture.nowMicros());
+            Job split = RecoverySteps.lostSplit(keeper.catalogue(), picture.nowMicros());
+            Catalogue.Change lost = split != null ? split : RecoverySteps.lostChild(keeper.catalogue(), picture);
             if (lost != null) {
                 write(List.of(lost));
             }

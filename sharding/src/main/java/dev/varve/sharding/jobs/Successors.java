@@ -20,15 +20,49 @@ import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gives a range whose merged shard is lost a new shard, its <em>successor</em>, by pure functions. A retired shard
- * never gets its keys back, since nodes remember its descriptor. So the successor has a new id, and its parent is gone.
+ * Creates the shards that a recovery needs, by pure functions. A range without a shard gets a <em>successor</em>. A
+ * retired shard never gets its keys back, since nodes remember its descriptor. So the successor has a new id, and its
+ * parent is gone. A lost shard whose keys have several donors is divided, since a store is made from only one.
  */
 public final class Successors {
 
     /** A recovered root may not know the newest ids yet. */
     private static final int SKIPPED_IDS = 100;
 
+    /** Nodes that return may know later splits of a divided shard, and trust the higher version. */
+    private static final int SKIPPED_VERSIONS = 100;
+
     private Successors() {}
+
+    /** Returns a lost shard after a split that no log has. So its child has no first members. */
+    static Descriptor divided(Descriptor lost, byte[] key, Catalogue catalogue) {
+        Descriptor split = lost.split(key, catalogue.nextShardId() + SKIPPED_IDS, List.of());
+        return new Descriptor(
+                lost.id(),
+                lost.version() + SKIPPED_VERSIONS,
+                split.range(),
+                lost.parent(),
+                split.children(),
+                lost.mergedFrom(),
+                null);
+    }
+
+    /** Returns the row of the child if a recovery {@linkplain #divided divides} a shard. That child is lost too. */
+    static List<Catalogue.Change> listingChild(Catalogue.Listed wanted, Catalogue catalogue) {
+        Descriptor shard = wanted.descriptor();
+        Descriptor.Child child =
+                shard.children().isEmpty() ? null : shard.children().getLast();
+        if (child == null || !child.members().isEmpty()) {
+            return List.of();
+        }
+        Catalogue.Listed row = catalogue.listed(child.id());
+        if (row != null && row.descriptor().parent() != shard.id()) {
+            throw RecoveryCheck.later("another shard has been created since the check");
+        }
+        return child.id() < catalogue.nextShardId()
+                ? List.of()
+                : List.of(new Catalogue.Listed(shard.first(child), wanted.voters(), wanted.epoch()));
+    }
 
     static Descriptor of(int parent, KeyRange range, Catalogue catalogue) {
         return new Descriptor(catalogue.nextShardId() + SKIPPED_IDS, 1, range, parent, List.of());
@@ -37,7 +71,7 @@ public final class Successors {
     /** Plans an empty successor for the first range without a shard. Returns null if there is no such range. */
     public static @Nullable LossPlan empty(@Nullable String node, Catalogue catalogue) {
         List<Gap> gaps = gaps(catalogue);
-        if (gaps.isEmpty() || catalogue.gone().highest() == 0) {
+        if (gaps.isEmpty()) {
             return null;
         } else if (node == null) {
             throw invalid("the range without a shard needs a node for its new replica", "Name one with --from");
@@ -46,8 +80,11 @@ public final class Successors {
         return new LossPlan(new Catalogue.Listed(shard, RestoredRow.awaiting(node), 1), null, node, null);
     }
 
-    private static List<Gap> gaps(Catalogue catalogue) {
-        return Gap.between(new KnownShards(catalogue, List.of()).shards());
+    /** Returns the ranges whose last shard is gone. */
+    static List<Gap> gaps(Catalogue catalogue) {
+        return catalogue.gone().highest() == 0
+                ? List.of()
+                : Gap.between(new KnownShards(catalogue, List.of()).shards());
     }
 
     /**
@@ -71,7 +108,9 @@ public final class Successors {
 
     /** Returns whether the row of a recovery is that of a successor. */
     static boolean isNew(Catalogue.Listed wanted, Catalogue catalogue) {
-        return wanted.id() >= catalogue.nextShardId() && RestoredRow.isAwaited(wanted.voters());
+        return wanted.id() >= catalogue.nextShardId()
+                && wanted.descriptor().mergedFrom() == null
+                && RestoredRow.isAwaited(wanted.voters());
     }
 
     /**
@@ -81,7 +120,7 @@ public final class Successors {
     static List<Catalogue.Change> listing(Catalogue.Listed successor, Catalogue catalogue, Picture picture) {
         int parent = successor.descriptor().parent();
         KnownShards known = MergeRecovery.known(catalogue, picture);
-        Merge merge = known.mergeOf(parent);
+        Merge merge = catalogue.isGone(parent) ? null : known.mergeOf(parent); // Any gone id may stand for a parent.
         Job running = catalogue.jobOf(parent);
         Set<Integer> gone = new TreeSet<>(Set.of(parent));
         if (merge != null) {

@@ -15,6 +15,7 @@ import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.MapKeeper;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.NodeResources;
@@ -90,6 +91,25 @@ public final class Survey {
             Picture picture = take(List.of());
             var _ = RecoveryCheck.changes(wanted, keeper.catalogue(), picture);
         }
+    }
+
+    /**
+     * Returns the shards, also gone ones, whose replicas may have keys of a range. Without a leader, only
+     * the logs can tell. Asks all nodes, and waits for them.
+     */
+    public List<Integer> shardsNear(KeyRange keys) {
+        Picture picture = take(List.of(), host.members().reachable());
+        return picture.groups().stream()
+                .filter(shard -> shard != Descriptor.ROOT)
+                .filter(shard -> mayHave(picture.leader(shard), keys))
+                .toList();
+    }
+
+    private static boolean mayHave(NodeReport.@Nullable Replica leader, KeyRange keys) {
+        Descriptor own = leader == null ? null : leader.descriptor();
+        return own == null
+                || own.storedRange().overlaps(keys)
+                || own.children().stream().anyMatch(child -> child.range().overlaps(keys));
     }
 
     /** Asks all nodes, and waits for them. */

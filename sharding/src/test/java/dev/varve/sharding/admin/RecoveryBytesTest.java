@@ -2,7 +2,10 @@ package dev.varve.sharding.admin;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.shards.AttemptId;
+import dev.varve.commands.shards.DecisionRow;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.replication.node.Decision;
 import dev.varve.replication.node.LostShards;
 import dev.varve.replication.node.ReplicaCopy;
 import dev.varve.replication.rpc.Codec;
@@ -46,8 +49,19 @@ class RecoveryBytesTest {
         assertBytes(CopyRequests.CALL.answer(), Optional.empty(), "0001000000" + "00");
         assertBytes(
                 CopyRequests.CALL.answer(),
-                Optional.of(new ReplicaCopy("a", "/", 5, 6, null)),
-                "0019000000" + "01" + "010061" + "0101002f" + "0500000000000000" + "0600000000000000" + "00");
+                Optional.of(new ReplicaCopy(2, "a", "/", 5, 6, null)),
+                "001d000000" + "01" + "02000000" + "010061" + "0101002f" + "0500000000000000" + "0600000000000000"
+                        + "00");
+    }
+
+    @Test
+    void theQuestionsAboutDecisionsKeepTheirBytes() {
+        assertBytes(Recovery.CALL.request(), new Question.Decisions(7), "0307000000");
+        assertBytes(
+                Recovery.CALL.request(),
+                new Question.Remember(List.of(new Decision(new DecisionRow(new AttemptId(1, 2, 3), List.of(4)), 5))),
+                "04" + "01000000" + "01000000" + "0200000000000000" + "0300000000000000" + "0100000004000000"
+                        + "0500000000000000");
     }
 
     @Test

@@ -47,6 +47,22 @@ class ShardMapTest {
     }
 
     @Test
+    void onlyARecoveredRetiredOrGoneShardHasHeirs() {
+        ShardMap map = map(ROOT, FIRST, SECOND);
+        assertThat(map.heirsOf(1)).isEmpty();
+        Catalogue recovered = Catalogue.EMPTY.with(List.of(new Catalogue.Listed(FIRST, MEMBERS, 1)));
+        assertThat(map.with(recovered, List.of(SECOND)).heirsOf(1)).containsExactly(2, 3);
+
+        Descriptor merged = FIRST.mergeWith(SECOND, 4).first();
+        assertThat(map(ROOT, FIRST, SECOND, merged).heirsOf(1)).containsExactly(4, 3);
+        Catalogue later = Catalogue.EMPTY.with(
+                List.of(new Catalogue.Listed(merged, MEMBERS), new Catalogue.Listed(child(SECOND), MEMBERS)));
+        assertThat(map.with(later.with(later.markingGone(List.of(1, 2))), List.of())
+                        .heirsOf(2))
+                .containsExactly(4, 3);
+    }
+
+    @Test
     void aRangeHasTheShardsThatItOverlaps() {
         ShardMap map = map(ROOT, FIRST, SECOND);
         assertThat(ids(map.shardsIn(KeyRange.all()))).containsExactly(1, 2, 3);

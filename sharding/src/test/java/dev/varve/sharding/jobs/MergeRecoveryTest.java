@@ -4,6 +4,7 @@ import static dev.varve.sharding.jobs.Scene.FIRST;
 import static dev.varve.sharding.jobs.Scene.THREE;
 import static dev.varve.sharding.jobs.Scene.bytes;
 import static dev.varve.sharding.jobs.Scene.child;
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -22,8 +23,12 @@ import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.Request.Wish;
 import dev.varve.storage.format.Epochs;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -184,13 +189,17 @@ class MergeRecoveryTest {
     }
 
     private @Nullable Salvage salvage(int shard, Map<Integer, Map<String, Survivor>> replicas) {
+        return check(shard, replicas).plan();
+    }
+
+    private SalvageCheck check(int shard, Map<Integer, Map<String, Survivor>> replicas, Descriptor... seen) {
         return new SalvageCheck(
-                        shard,
-                        "a",
-                        new KnownShards(scene.catalogue, List.of()),
-                        scene.catalogue,
-                        id -> replicas.getOrDefault(id, Map.of()))
-                .plan();
+                shard,
+                "a",
+                new KnownShards(scene.catalogue, List.of(seen)),
+                scene.catalogue,
+                id -> replicas.getOrDefault(id, Map.of()),
+                _ -> List.copyOf(replicas.keySet()));
     }
 
     @Test
@@ -378,7 +387,154 @@ class MergeRecoveryTest {
                 .hasMessageContaining("is removed");
     }
 
+    // ---- Later histories ----
+
+    private static Map<String, Survivor> on(String node, Descriptor applied, Descriptor last) {
+        List<Integer> unapplied = last.children().stream()
+                .skip(applied.children().size())
+                .map(Descriptor.Child::id)
+                .toList();
+        return Map.of(
+                node,
+                new Survivor(node + ":1", 0, true, false, 2, 9, 5, THREE, List.of(), applied, unapplied, 0, last, 5));
+    }
+
+    /** Lists some shards without replicas. All older ones are gone. */
+    private void replaceAllBy(Descriptor... shards) {
+        lose(1, 2);
+        List<Integer> ids = Stream.of(shards).map(Descriptor::id).toList();
+        Stream.of(shards).forEach(shard -> scene.write(new Catalogue.Listed(shard, THREE)));
+        scene.catalogue = scene.catalogue.with(scene.catalogue.markingGone(IntStream.range(1, Collections.max(ids))
+                .boxed()
+                .filter(id -> !ids.contains(id))
+                .toList()));
+    }
+
+    /** Recovers each listed shard, and returns the donors by the first keys of the shards. */
+    private Map<String, Integer> recoverAll(Map<Integer, Map<String, Survivor>> replicas) {
+        Map<String, Integer> donors = new TreeMap<>();
+        for (int id = 1; id < scene.catalogue.nextShardId(); id++) {
+            if (scene.catalogue.listed(id) != null) {
+                Salvage salvage = requireNonNull(salvage(id, replicas));
+                scene.request(new Wish.Recover(salvage.row()));
+                Descriptor heir = salvage.row().descriptor();
+                assertThat(Stream.of(
+                                salvage.donor().descriptor(), salvage.donor().last()))
+                        .anyMatch(donor -> donor.stores(heir.range()));
+                donors.put(
+                        new String(Descriptor.start(heir.range()), UTF_8),
+                        salvage.donor().descriptor().id());
+                assertThat(Successors.gaps(scene.catalogue)).isEmpty();
+            }
+        }
+        return donors;
+    }
+
+    @Test
+    void eachKeyComesFromTheYoungestReplicaThatHasItAfterAnyHistory() {
+        Descriptor left = MERGED.split(bytes("g"), 4, THREE);
+        Descriptor middle = child(left).split(bytes("t"), 5, THREE);
+        Descriptor right = child(middle).split(bytes("w"), 6, THREE);
+        Descriptor joined =
+                left.mergeWith(middle, 7).first().mergeWith(right, 8).first();
+        replaceAllBy(joined, child(right));
+        Descriptor narrow = child(middle);
+
+        assertThat(recoverAll(Map.of(1, on("a", LOWER, LOWER), 2, on("b", UPPER, UPPER), 5, on("c", narrow, narrow))))
+                .isEqualTo(Map.of("", 1, "m", 2, "t", 5, "w", 5));
+        assertShards(8, 109, 210, 6);
+    }
+
+    @Test
+    void aTargetWithTheDecisionHasTheKeysOfBothPartners() {
+        Descriptor left = MERGED.split(bytes("t"), 4, THREE);
+        replaceAllBy(left, child(left));
+        assertThat(recoverAll(Map.of(1, on("a", LOWER, TARGET), 2, on("b", UPPER, UPPER))))
+                .isEqualTo(Map.of("", 1, "t", 1));
+    }
+
+    @Test
+    void aDonorGivesTheWritesAfterAnUnappliedSplitToo() {
+        replaceAllBy(MERGED);
+        assertThat(recoverAll(Map.of(1, on("a", FIRST, LOWER)))).isEqualTo(Map.of("", 1, "m", 1));
+    }
+
+    @Test
+    void aShardWithOnlyOnePartnerStaysWholeAndItsRefusalNamesThatReplica() {
+        Descriptor left = MERGED.split(bytes("t"), 4, THREE);
+        replaceAllBy(left, child(left));
+        Map<Integer, Map<String, Survivor>> source = Map.of(2, on("b", UPPER, UPPER));
+
+        assertThatThrownBy(() -> salvage(3, source))
+                .hasMessageContainingAll("shard 2 on node 'b'", "--shard 3", "--empty", "restore COPY");
+        assertThat(check(3, source).donorsOf(left)).map(Survivor::node).containsExactly("b");
+        assertThat(requireNonNull(salvage(4, source)).row().descriptor()).isEqualTo(child(left));
+    }
+
+    @Test
+    void twoDivisionsAtOnceDoNotShareAnId() {
+        Descriptor left = MERGED.split(bytes("t"), 4, THREE);
+        replaceAllBy(left, child(left));
+        Descriptor one = Successors.divided(left, bytes("m"), scene.catalogue);
+        Descriptor other = Successors.divided(child(left), bytes("w"), scene.catalogue);
+        scene.request(new Wish.Recover(new Catalogue.Listed(one, RestoredRow.awaiting("a"), 1)));
+        assertThatThrownBy(() ->
+                        scene.request(new Wish.Recover(new Catalogue.Listed(other, RestoredRow.awaiting("a"), 1))))
+                .hasMessageContaining("another shard has been created");
+    }
+
+    @Test
+    void aRangeWithoutAShardGetsTheKeysOfAGoneReplicaAndNoOtherShardGoes() {
+        Descriptor left = MERGED.split(bytes("t"), 4, THREE);
+        replaceAllBy(left);
+        Descriptor shrunk = new Descriptor(3, 2, left.range(), 1, List.of(), MERGE, null); // Its child is unknown.
+        scene.write(new Catalogue.Listed(shrunk, THREE));
+        assertThat(check(9, Map.of()).ofGap()).isNull();
+
+        Salvage salvage =
+                requireNonNull(check(9, Map.of(2, on("b", UPPER, UPPER))).ofGap());
+        scene.request(new Wish.Recover(salvage.row()));
+
+        assertThat(salvage.row().descriptor().range()).isEqualTo(child(left).range());
+        assertShards(3, salvage.row().id());
+    }
+
+    @Test
+    void aTargetWaitsForASourceWhoseLogHasTheFinish() {
+        beginMerge();
+        Map<Integer, Map<String, Survivor>> both = Map.of(1, on("a", LOWER, LOWER), 2, on("a", UPPER, SOURCE));
+        assertThatThrownBy(() -> salvage(1, both)).hasMessageContaining("recover shard 2 first");
+        assertThat(salvage(2, both)).isNull();
+    }
+
+    @Test
+    void aPartnerThatServesAgainIsNoDonorAndBothGetSuccessors() {
+        beginMerge();
+        Survivor serving = new Survivor("a:7", 1, true, true, 2, 9, 5, THREE, List.of(), LOWER, List.of(), 0, LOWER, 5);
+        Map<Integer, Map<String, Survivor>> both = Map.of(1, Map.of("a", serving), 2, on("b", SOURCE, SOURCE));
+        assertThatThrownBy(() -> check(3, both, SOURCE).plan()).hasMessageContaining("Recover the shards 1 and 2");
+        assertThat(requireNonNull(salvage(2, both)).givesUpDonor()).isTrue();
+    }
+
     // ---- A recovered root ----
+
+    @Test
+    void aRecoveredRootListsAChildThatItsAncestorsLackAndAnAncestorStandsForALostOne() {
+        Descriptor parent = UPPER.split(bytes("p"), 3, THREE);
+        Descriptor between = child(parent).split(bytes("t"), 4, THREE);
+        scene.group(child(between), THREE);
+        assertThat(RecoverySteps.lostChild(scene.catalogue, scene.picture()))
+                .as("shard 2 has a leader")
+                .isNull();
+        scene.replica("a", 2).leads = false;
+        scene.write(requireNonNull(RecoverySteps.lostChild(scene.catalogue, scene.picture())));
+        assertThat(scene.catalogue.shards()).containsExactly(1, 2, 4);
+
+        Salvage salvage = requireNonNull(
+                check(2, Map.of(2, on("a", UPPER, UPPER)), parent, between).plan());
+        scene.request(new Wish.Recover(salvage.row()));
+        assertThat(requireNonNull(scene.catalogue.listed(3)).descriptor()).isEqualTo(between);
+    }
 
     /** Writes what the root has lost. No new shard may get an id before. */
     private void catchUp() {

@@ -117,7 +117,7 @@ record GroupLog(long before, NavigableMap<Long, LogEntry> entries) {
     }
 
     private Stream<LogEntry> upTo(long index) {
-        return entries.subMap(before, false, index, true).values().stream();
+        return entries.subMap(before, false, Math.max(before, index), true).values().stream();
     }
 
     private interface FrameReader<T> {

@@ -18,11 +18,16 @@ import java.util.stream.Collectors;
 /**
  * An undisturbed run of a procedure, during which a client writes. Each value is its key.
  *
+ * @param isLong true if a spanning write precedes a merge, and a split follows it
  * @param logs by the ids of the groups
  * @param after the disks at the end
  */
 record Recording(
-        Layout layout, Procedure procedure, SortedMap<Integer, GroupLog> logs, Map<String, SimulatedFileSystem> after) {
+        Layout layout,
+        Procedure procedure,
+        boolean isLong,
+        SortedMap<Integer, GroupLog> logs,
+        Map<String, SimulatedFileSystem> after) {
 
     /** These are written first. They lie on all sides of the boundaries "f" and "m". */
     static final List<String> OLD_KEYS = List.of("c", "h", "t");
@@ -35,15 +40,20 @@ record Recording(
     private static final int WRITES_MAX = 12;
     private static final Duration WRITE_PAUSE = Duration.ofMillis(25);
 
-    static Recording of(Layout layout, Procedure procedure, Path directory) throws IOException {
-        Recording recording = ofRun(layout, procedure, directory);
+    static Recording of(Layout layout, Procedure procedure, boolean isLong, Path directory) throws IOException {
+        Recording recording = ofRun(layout, procedure, isLong, directory);
         if (procedure == Procedure.MERGE) {
             recording.recordDeletion();
         }
         return recording;
     }
 
-    private static Recording ofRun(Layout layout, Procedure procedure, Path directory) throws IOException {
+    static String name(Procedure procedure, boolean isLong) {
+        return isLong ? "write, " + procedure + " and split" : procedure.toString();
+    }
+
+    private static Recording ofRun(Layout layout, Procedure procedure, boolean isLong, Path directory)
+            throws IOException {
         try (Trial trial = new Trial(layout, procedure, directory, 0)) {
             Cluster cluster = trial.cluster;
             layout.start(cluster);
@@ -58,10 +68,10 @@ record Recording(
             read(cluster, logs);
             logs.replaceAll((_, log) -> new GroupLog(log.entries().lastKey(), log.entries()));
             cluster.lose(procedure.lost);
-            run(trial, procedure);
+            run(trial, procedure, isLong);
             read(cluster, logs);
             Map<String, SimulatedFileSystem> after = Layout.disks(cluster);
-            return new Recording(layout, procedure, logs, after);
+            return new Recording(layout, procedure, isLong, logs, after);
         }
     }
 
@@ -76,7 +86,7 @@ record Recording(
         }
     }
 
-    private static void run(Trial trial, Procedure procedure) {
+    private static void run(Trial trial, Procedure procedure, boolean isLong) {
         Cluster cluster = trial.cluster;
         OLD_KEYS.forEach(key -> cluster.administer("b", "DELETE /v1/key?key=" + key + DELETED, ""));
         OLD_KEYS.forEach(key -> put(cluster, key + FIRST));
@@ -88,26 +98,37 @@ record Recording(
                     }
                 },
                 Thread.ofPlatform().daemon()::start);
-        if (procedure == Procedure.SPANNING_WRITE) {
+        if (procedure == Procedure.SPANNING_WRITE || isLong) {
             cluster.administer(
                     "b",
                     "POST /v1/batch",
                     Clients.PAIR.stream()
                             .map(key -> "{\"put\":{\"key\":\"%s\",\"value\":\"%s\"}}".formatted(key, key))
                             .collect(Collectors.joining(",", "{\"do\":[", "]}")));
-        } else {
+            awaitForget(cluster, 1);
+        }
+        if (procedure != Procedure.SPANNING_WRITE) {
             procedure.run(trial);
         }
         writes.join();
         awaitEnd(cluster);
-        OLD_KEYS.forEach(key -> put(cluster, key + "/last"));
-        if (procedure == Procedure.SPANNING_WRITE || procedure == Procedure.MERGE) {
-            cluster.until("the decision is forgotten", () -> {
-                SortedMap<Integer, GroupLog> logs = new TreeMap<>();
-                read(cluster, logs);
-                return logs.get(1).cuts().stream().anyMatch(cut -> cut.name().startsWith("forget"));
-            });
+        if (isLong) { // The child then has keys of both partners.
+            OLD_KEYS.forEach(key -> put(cluster, key + "/merged"));
+            cluster.administer("d", "POST /v1/shards/split?key=f", "");
+            awaitEnd(cluster);
         }
+        OLD_KEYS.forEach(key -> put(cluster, key + "/last"));
+        if (procedure == Procedure.MERGE) {
+            awaitForget(cluster, isLong ? 2 : 1);
+        }
+    }
+
+    private static void awaitForget(Cluster cluster, int count) {
+        cluster.until("the decision is forgotten", () -> {
+            SortedMap<Integer, GroupLog> logs = new TreeMap<>();
+            read(cluster, logs);
+            return logs.get(1).cuts().stream().anyMatch(cut -> cut.name().equals("forget " + count));
+        });
     }
 
     private static void put(Cluster cluster, String key) {
@@ -149,7 +170,7 @@ record Recording(
     /** Returns whether a node deletes its replica of a group in the end. */
     boolean deletes(String node, int group) {
         return procedure == Procedure.MERGE
-                ? group == 1 || group == 2
+                ? !isLong && (group == 1 || group == 2)
                 : procedure == Procedure.MOVE && node.equals("c") && group == 1;
     }
 

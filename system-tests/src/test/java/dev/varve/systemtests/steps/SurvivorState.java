@@ -10,6 +10,7 @@ import dev.varve.storage.log.VoteFile;
 import dev.varve.systemtests.steps.GroupLog.Cut;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -33,12 +34,15 @@ record SurvivorState(Recording recording, String node, SortedMap<Integer, Replic
 
     private static final int MERGED = 3;
 
+    /** A move has brought the last state of a young shard, although the node lacks the write that has made it. */
+    private static final Replica MOVED_IN = new Replica(new Cut("", 0, 0), new Cut("", 0, 0), true);
+
     /** @param exists false if the node has yet to fetch the replica, or has deleted it */
     record Replica(Cut durable, Cut applied, boolean exists) {
 
         @Override
         public String toString() {
-            return exists ? durable.name() + " / " + applied.name() : "none";
+            return equals(MOVED_IN) ? "moved in" : exists ? durable.name() + " / " + applied.name() : "none";
         }
     }
 
@@ -51,7 +55,9 @@ record SurvivorState(Recording recording, String node, SortedMap<Integer, Replic
             Map<Integer, Long> splits = splitsOf(recording, group);
             states = states.flatMap(state -> isOld || state.hasApplied(splits)
                     ? choices.stream().map(replica -> state.with(group, replica))
-                    : Stream.of(state));
+                    : recording.isLong() && group >= MERGED
+                            ? Stream.of(state, state.with(group, MOVED_IN))
+                            : Stream.of(state));
         }
         return states.filter(SurvivorState::canOccur).toList();
     }
@@ -81,7 +87,9 @@ record SurvivorState(Recording recording, String node, SortedMap<Integer, Replic
         List<Replica> choices = new ArrayList<>();
         for (int durable = 0; durable < cuts.size(); durable++) {
             for (Cut applied : cuts.subList(0, durable + 1)) {
-                if (!applied.name().equals("writes")) {
+                // A long recording would have millions of states.
+                boolean isAtAnEnd = applied.equals(cuts.getFirst()) || applied.equals(cuts.get(durable));
+                if (!applied.name().equals("writes") && (isAtAnEnd || !recording.isLong())) {
                     choices.add(new Replica(cuts.get(durable), applied, true));
                 }
             }
@@ -98,10 +106,14 @@ record SurvivorState(Recording recording, String node, SortedMap<Integer, Replic
         return new SurvivorState(recording, node, more);
     }
 
-    /** The partners of a merge go only when their replicas have applied it, and the merged shard has all of its own. */
+    /**
+     * The partners of a merge go only when their replicas have applied it, and the merged shard has all of its own. In
+     * a long recording the node may have been down meanwhile, and have caught up only with the root.
+     */
     private boolean canOccur() {
         Cut root = replicas.get(0).durable;
         boolean deletes = recording.procedure() == Procedure.MERGE
+                && !recording.isLong()
                 && ((root.name().startsWith("rows") && !root.name().equals("rows 1"))
                         || replicas.values().stream().anyMatch(replica -> !replica.exists));
         return !deletes
@@ -115,7 +127,12 @@ record SurvivorState(Recording recording, String node, SortedMap<Integer, Replic
         Replica first = replicas.get(key.compareTo("m") < 0 ? 1 : 2);
         return recording.procedure() == Procedure.ENABLING
                 || (first != null && first.exists)
-                || (recording.procedure() == Procedure.MERGE && hasSplit(1));
+                || (recording.procedure() == Procedure.MERGE && hasSplit(1))
+                || isMovedIn(key);
+    }
+
+    private boolean isMovedIn(String key) {
+        return MOVED_IN.equals(replicas.get(key.compareTo("f") < 0 ? MERGED : MERGED + 1));
     }
 
     /** Returns whether the log of a group has a split, or the decision of a merge. */
@@ -135,13 +152,21 @@ record SurvivorState(Recording recording, String node, SortedMap<Integer, Replic
                 (group, replica) -> keys.addAll(recording.logs().get(group).keysUpTo(replica.durable.last())));
         if (recording.procedure() == Procedure.MERGE && hasSplit(1)) {
             keys.addAll(recording.logs().get(2).keysUpTo(Long.MAX_VALUE));
-        } else if (recording.procedure() == Procedure.SPANNING_WRITE
-                && replicas.get(1).durable.name().startsWith("decide")
-                && replicas.get(2).durable.name().startsWith("prepare")) {
+        } else if ((recording.procedure() == Procedure.SPANNING_WRITE || recording.isLong())
+                && endsAt(1, "decide 1")
+                && endsAt(2, "prepare 1")) {
             keys.addAll(Clients.PAIR);
         }
+        recording.logs().values().stream()
+                .flatMap(log -> log.keysUpTo(Long.MAX_VALUE).stream())
+                .filter(this::isMovedIn)
+                .forEach(keys::add);
         keys.removeIf(key -> !hasRangeOf(key));
         return keys;
+    }
+
+    private boolean endsAt(int group, String cut) {
+        return replicas.containsKey(group) && replicas.get(group).durable.name().equals(cut);
     }
 
     /** Writes the stores of this state to a new disk, by the calls that a replica uses. */
@@ -152,6 +177,10 @@ record SurvivorState(Recording recording, String node, SortedMap<Integer, Replic
                 new ShardDirectories(machine, recording.layout().directory().resolve(node));
         for (Map.Entry<Integer, Replica> each : replicas.entrySet()) {
             int group = each.getKey();
+            if (each.getValue().equals(MOVED_IN)) {
+                moveIn(shards.path(group), disk);
+                continue;
+            }
             try (Store store =
                     Store.member(group == 0 ? shards.data() : shards.path(group), Machine.SIZES, machine, () -> {
                         throw new IOException("the node has no store of group " + group);
@@ -163,6 +192,17 @@ record SurvivorState(Recording recording, String node, SortedMap<Integer, Replic
             }
         }
         return disk;
+    }
+
+    /** Copies the files of a shard, and the mark of its link, from the end of the recording. */
+    private void moveIn(Path store, SimulatedFileSystem disk) throws IOException {
+        SimulatedFileSystem last = recording.after().get(node).killed();
+        List<Path> files = new ArrayList<>(List.of(Path.of(store + ".linked")));
+        last.list(store).forEach(name -> files.add(store.resolve(name)));
+        disk.createDirectories(store);
+        for (Path file : files) {
+            disk.disk().replace(file, last.disk().bytes(file));
+        }
     }
 
     private static void write(Store store, GroupLog recorded, Replica replica, ShardDirectories shards)
@@ -201,7 +241,7 @@ record SurvivorState(Recording recording, String node, SortedMap<Integer, Replic
     /** Names each group with the end of its log, and with what it has applied. */
     @Override
     public String toString() {
-        return recording.procedure() + " | " + node + " | "
+        return Recording.name(recording.procedure(), recording.isLong()) + " | " + node + " | "
                 + replicas.entrySet().stream()
                         .map(each -> each.getKey() + ": " + each.getValue())
                         .collect(Collectors.joining(", "));

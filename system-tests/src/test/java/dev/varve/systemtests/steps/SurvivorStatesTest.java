@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.Timeout;
  *
  * <ul>
  *   <li>{@code -Dvarve.survivors.rows=N} draws N rows for each recording. Without it, only the known rows run.
+ *   <li>{@code -Dvarve.survivors.recordings=REGEX} draws only from the recordings whose names contain a match.
  *   <li>{@code "-Dvarve.survivors.only=ROW;ROW"} runs the rows that a failure has named.
  *   <li>{@code -Dvarve.steps.log=true} shows the logs of the nodes.
  * </ul>
@@ -40,6 +42,13 @@ class SurvivorStatesTest extends Trials {
             "merge | c | 0: job 6 / job 3, 1: intake 1 / before, 2: prepare 1 / before",
             "merge | c | 0: before / before, 1: writes / before, 2: writes / before",
             "merge | c | 0: job 4 / job 1, 1: forget 1 / forget 1, 2: none, 3: members 1 / before",
+            "merge | d | 0: job 6 / job 2, 2: prepare 1 / prepare 1",
+            "merge | d | 0: job 6 / job 6, 2: prepare 1 / prepare 1",
+            "write, merge and split | c | 0: job 11 / job 11, 1: forget 1 / before, 2: finish 1 / before",
+            "write, merge and split | c | 0: job 6 / job 6, 1: decide 1 / before, 2: prepare 1 / before",
+            "write, merge and split | c | 0: rows 3 / rows 3, 1: decide 1 / decide 1, 2: prepare 1 / prepare 1",
+            "write, merge and split | c | 0: before / before, 1: split 1 / before, 2: prepare 1 / before, 4: moved in",
+            "write, merge and split | c | 0: job 1 / before, 1: split 1 / split 1, 2: before / before, 3: members 1 / before, 4: moved in",
             "enabling | c | 0: split 1 / split 1, 1: before / before",
             "move | b | 0: before / before, 1: before / before, 2: before / before",
             "split | c | 0: job 2 / job 2, 1: trim 1 / before",
@@ -47,10 +56,15 @@ class SurvivorStatesTest extends Trials {
             "split | c | 0: before / before, 1: writes / before");
 
     /** @param survivor the role of each node stands in {@link Layout} */
-    private record Loss(Procedure procedure, String survivor) {
+    private record Loss(Procedure procedure, boolean isLong, String survivor) {
 
         boolean has(String row) {
-            return row.startsWith(procedure + " | " + survivor + " | ");
+            return row.startsWith(this + " | ");
+        }
+
+        @Override
+        public String toString() {
+            return Recording.name(procedure, isLong) + " | " + survivor;
         }
     }
 
@@ -59,14 +73,17 @@ class SurvivorStatesTest extends Trials {
         return switch (kind) {
             case ENABLE -> losses(Procedure.ENABLING, "c");
             case SPLIT -> losses(Procedure.SPLIT, "c", "c");
-            case MERGE -> losses(Procedure.MERGE, "c", "c", "c", "c", "c", "a", "d");
+            case MERGE ->
+                Stream.concat(
+                        losses(Procedure.MERGE, "c", "c", "c", "a", "d"),
+                        Stream.of("c", "c", "a").map(node -> new Loss(Procedure.MERGE, true, node)));
             case MOVE -> losses(Procedure.MOVE, "b", "c", "d");
             case REFILL -> losses(Procedure.REFILL, "b", "c");
         };
     }
 
     private static Stream<Loss> losses(Procedure procedure, String... survivors) {
-        return Stream.of(survivors).map(node -> new Loss(procedure, node));
+        return Stream.of(survivors).map(node -> new Loss(procedure, false, node));
     }
 
     @Test
@@ -78,8 +95,11 @@ class SurvivorStatesTest extends Trials {
                         Stream.of(Job.Kind.values()).flatMap(SurvivorStatesTest::losses),
                         losses(Procedure.SPANNING_WRITE, "c"))
                 .toList();
+        Pattern wanted = Pattern.compile(System.getProperty("varve.survivors.recordings", ""));
         List<Loss> losses = drawn > 0
-                ? all
+                ? all.stream()
+                        .filter(loss -> wanted.matcher(loss.toString()).find())
+                        .toList()
                 : all.stream()
                         .distinct()
                         .filter(loss -> named.stream().anyMatch(loss::has))
@@ -90,9 +110,10 @@ class SurvivorStatesTest extends Trials {
                         number -> () -> onLayout(layout -> {
                             Loss loss = losses.get(number);
                             List<SurvivorState> states = SurvivorState.all(
-                                    Recording.of(layout, loss.procedure, newDirectory()), loss.survivor);
+                                    Recording.of(layout, loss.procedure, loss.isLong, newDirectory()), loss.survivor);
                             System.out.printf(
-                                    "%s has %d states of node %s%n", loss.procedure, states.size(), loss.survivor);
+                                    "%s has %d states%s%n",
+                                    loss, states.size(), LOGS ? ", up to " + states.getLast() : "");
                             return Stream.concat(
                                             named.stream().filter(loss::has).map(row -> find(row, states)),
                                             draw(states, new Random(seed + number))
@@ -126,7 +147,7 @@ class SurvivorStatesTest extends Trials {
     private static Stream<SurvivorState> draw(List<SurvivorState> states, Random random) {
         Map<String, List<SurvivorState>> byEnds = states.stream()
                 .collect(Collectors.groupingBy(
-                        state -> state.toString().replaceAll(" / [^,]*|(?<=intake) \\d+|(?<=3: ).*", ""),
+                        state -> state.toString().replaceAll(" / [^,]*|(?<=intake) \\d+|(?<=3: )(?!moved)[^,]*", ""),
                         TreeMap::new,
                         Collectors.toList()));
         List<List<SurvivorState>> kinds = new ArrayList<>(byEnds.values());

@@ -2,6 +2,10 @@ package dev.varve.systemtests.steps;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.backup.progress.ProgressListener;
+import dev.varve.backup.restore.DeadlinePolicy;
+import dev.varve.backup.restore.RestoredKey;
+import dev.varve.backup.restore.RestoredKeys;
 import dev.varve.cli.CommandRun;
 import dev.varve.replication.node.ReplicaReport;
 import dev.varve.sharding.catalogue.Catalogue;
@@ -10,11 +14,13 @@ import dev.varve.systemtests.steps.Machine.Answer;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** Recovers one {@link SurvivorState} as an operator would, and then lets the lost nodes return. */
@@ -96,13 +102,69 @@ final class SurvivorTrial {
     }
 
     /** A partner that is known to be merged serves no key. Its files stay until the merged shard is restored. */
-    private void checkRefusal(CommandRun command, List<Integer> groups) {
+    private void checkRefusal(CommandRun command, List<Integer> groups) throws IOException {
         assertThat(command.exitCode()).as(cluster::state).isOne();
         assertThat(output).contains("'varve restore");
         if (state.recording().procedure() != Procedure.MERGE) {
             checkKeys(survivor, state.keys());
         }
         assertThat(groupsOf(survivor)).as("the survivor's replicas").containsAll(groups);
+        if (state.recording().procedure() == Procedure.MERGE) {
+            giveUpLostShards();
+        }
+    }
+
+    /** The keys of a lone partner must then be served, or be in a copy that the command has named beforehand. */
+    private void giveUpLostShards() throws IOException {
+        Set<String> inCopies = new TreeSet<>();
+        CommandRun rest;
+        int rounds = 0;
+        do {
+            assertThat(rounds++).as(cluster::state).isLessThan(3);
+            String lost = output.substring(output.lastIndexOf("No running node can recover"));
+            boolean namesCopies = lost.contains("'varve restore COPY --all --into URL'");
+            for (String shard : matches("shard (\\d+)", lost.substring(0, lost.indexOf('.')))) {
+                String said = survivor.command("shards", "recover", shard, "--from", survivor.name, "--empty", "--yes")
+                        .output();
+                output += said;
+                for (String copy : matches("keeps a copy of shard \\d+ in (\\S+)", said)) {
+                    assertThat(namesCopies).as("the refusal names the copies").isTrue();
+                    inCopies.addAll(keysIn(Path.of(copy)));
+                }
+            }
+            rest = survivor.command("shards", "recover", "--all", "--yes");
+            output += rest.output();
+        } while (rest.exitCode() != 0);
+        Set<String> served = new TreeSet<>(state.keys());
+        served.removeAll(inCopies);
+        checkKeys(survivor, served);
+        write(survivor, served);
+        checkCatalogue();
+    }
+
+    private static List<String> matches(String pattern, String text) {
+        return Pattern.compile(pattern)
+                .matcher(text)
+                .results()
+                .map(found -> found.group(1))
+                .toList();
+    }
+
+    /** Reads a copy as {@code varve restore COPY} does, but on the simulated disk. */
+    private Set<String> keysIn(Path copy) throws IOException {
+        Set<String> found = new TreeSet<>();
+        Path work = survivor.data.resolveSibling("work");
+        survivor.environment().files().createDirectories(work);
+        try (RestoredKeys keys = RestoredKeys.ofCopy(
+                copy, survivor.environment(), work, DeadlinePolicy.KEEP, new byte[0], ProgressListener.NONE)) {
+            var _ = keys.count();
+            do {
+                for (RestoredKey key = keys.next(); key != null; key = keys.next()) {
+                    found.add(new String(key.key(), StandardCharsets.UTF_8));
+                }
+            } while (keys.nextShard());
+        }
+        return found;
     }
 
     private void checkKeys(Machine node, Set<String> keys) {
