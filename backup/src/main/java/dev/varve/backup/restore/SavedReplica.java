@@ -7,12 +7,12 @@ import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Merge;
+import dev.varve.commands.shards.ShardView;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.engine.SavedStore;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.files.ClockFile;
 import dev.varve.storage.format.FileName;
-import dev.varve.storage.format.Frames;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.log.LogState;
@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 
 /** The keys in the copy that a recovery has saved of a replica. All entries of its log count, committed or not. */
 record SavedReplica(Environment environment, Path copy, Path scratch) {
@@ -68,8 +69,7 @@ record SavedReplica(Environment environment, Path copy, Path scratch) {
     }
 
     private static Descriptor own(StateMachine state) throws IOException {
-        StateMachine.Found row = state.get(Frames.SYSTEM, Descriptor.key(state.shard()), Long.MAX_VALUE, false);
-        return row == null ? Descriptor.UNSHARDED : Descriptor.decode(row.value());
+        return Objects.requireNonNullElse(ShardView.descriptorIn(state, state.shard()), Descriptor.UNSHARDED);
     }
 
     private SavedStore open() throws IOException {

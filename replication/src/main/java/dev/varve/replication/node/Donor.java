@@ -2,6 +2,7 @@ package dev.varve.replication.node;
 
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.PreparedRow;
+import dev.varve.commands.shards.ShardView;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
 import dev.varve.storage.engine.StagedStore;
@@ -49,9 +50,8 @@ final class Donor {
      * a trim may follow. The target of a merge has the keys of its source just before its decision.
      */
     private static Cut cut(StateMachine donor, StoreRestore checkpoint, KeyRange keys) throws IOException {
-        StateMachine.Found row =
-                checkpoint.state().get(Frames.SYSTEM, Descriptor.key(donor.shard()), Long.MAX_VALUE, false);
-        boolean hasKeys = row != null && Descriptor.decode(row.value()).stores(keys);
+        Descriptor first = ShardView.descriptorIn(checkpoint.state(), donor.shard());
+        boolean hasKeys = first != null && first.stores(keys);
         Cut cut = hasKeys ? new Cut(donor.log().lastIndex(), Long.MAX_VALUE) : null;
         for (long index = checkpoint.end().lastIndex() + 1; index <= donor.log().lastIndex(); index++) {
             LogEntry entry = entry(donor, index);

@@ -7,6 +7,7 @@ import dev.varve.commands.Outcome;
 import dev.varve.commands.Sender;
 import dev.varve.commands.ShardLeader;
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.ShardView;
 import dev.varve.replication.group.LeaderSequencer;
 import dev.varve.replication.group.QuickCallback;
 import dev.varve.replication.group.ShardPlaces;
@@ -21,7 +22,6 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.ClusterLevel;
-import dev.varve.storage.format.Frames;
 import dev.varve.storage.io.Ticker;
 import java.io.IOException;
 import java.util.List;
@@ -114,10 +114,8 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
 
     private static int parentOf(StateMachine state) {
         try {
-            StateMachine.Found row = state.get(Frames.SYSTEM, Descriptor.key(state.shard()), Long.MAX_VALUE, false);
-            return row == null
-                    ? Descriptor.NO_PARENT
-                    : Descriptor.decode(row.value()).parent();
+            Descriptor own = ShardView.descriptorIn(state, state.shard());
+            return own == null ? Descriptor.NO_PARENT : own.parent();
         } catch (IOException | StoreException e) {
             logger.warn("cannot read the descriptor of shard {}", state.shard(), e);
             return Descriptor.NO_PARENT;

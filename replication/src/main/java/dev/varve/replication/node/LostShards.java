@@ -3,6 +3,7 @@ package dev.varve.replication.node;
 import dev.varve.commands.Trim;
 import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.Intake;
+import dev.varve.commands.shards.ShardView;
 import dev.varve.replication.messages.MessageIds;
 import dev.varve.replication.users.ShardUsers;
 import dev.varve.storage.StoreException;
@@ -135,14 +136,14 @@ public final class LostShards {
         Descriptor shard = order.shard;
         StateMachine state = store.state();
         FrameEncoder early = ClusterLevel.add(new FrameEncoder(0), Math.max(root.level, state.clusterLevel()));
-        if (descriptor(state, shard.parent()) == null) {
+        if (ShardView.descriptorIn(state, shard.parent()) == null) {
             (order.parent != null ? order.parent : Descriptor.unknown(shard.parent())).addTo(early);
         }
         // The root's leader may take the users of this shard for confirmed.
         FrameEncoder late = ShardUsers.addRow(new FrameEncoder(0), root.usersRevision);
         shard.addTo(late);
         for (Descriptor.Child child : shard.children()) {
-            if (descriptor(state, child.id()) == null) {
+            if (ShardView.descriptorIn(state, child.id()) == null) {
                 shard.first(child).addTo(late);
             }
         }
@@ -165,15 +166,10 @@ public final class LostShards {
     }
 
     private static Descriptor own(StateMachine state, int shard) throws IOException {
-        Descriptor own = descriptor(state, shard);
+        Descriptor own = ShardView.descriptorIn(state, shard);
         if (own == null) {
             throw new IOException("the restored store of shard " + shard + " has no descriptor");
         }
         return own;
-    }
-
-    private static @Nullable Descriptor descriptor(StateMachine state, int shard) throws IOException {
-        StateMachine.Found row = state.get(Frames.SYSTEM, Descriptor.key(shard), Long.MAX_VALUE, false);
-        return row == null ? null : Descriptor.decode(row.value());
     }
 }
