@@ -31,7 +31,7 @@ public record ReplicaCopy(
     }
 
     /**
-     * See {@link ShardHost#saveCopy}.
+     * See {@link ReplicaRecoveries#saveCopy}.
      *
      * @param replica may be closed; null if the store has not been opened
      * @param writes false to only check that the copy fits

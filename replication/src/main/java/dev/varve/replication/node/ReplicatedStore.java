@@ -749,7 +749,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 fetcher.progress() != null, node.fetchedBytes().get(), sender.sentBytes());
     }
 
-    /** See {@link ShardHost#survivor}. */
+    /** See {@link ReplicaRecoveries#survivor}. */
     @Nullable
     Survivor survivor() throws IOException {
         if (retirement != null || closed) {
@@ -760,7 +760,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
                 : Survivor.of(this, true);
     }
 
-    /** See {@link ShardHost#recover}. The replica may be closed. */
+    /** See {@link ReplicaRecoveries#recover}. The replica may be closed. */
     void recover(int epoch, String member, String newMember) throws IOException {
         if (raft.epoch() >= epoch) {
             return;
@@ -774,7 +774,7 @@ abstract sealed class ReplicatedStore implements ShardReplica permits RootReplic
         loop.end(this, ReplicaLoop.Sequel.REOPEN, "the replica is being recovered, which takes a moment");
     }
 
-    /** See {@link ShardHost#saveCopy}. The replica may be closed. */
+    /** See {@link ReplicaRecoveries#saveCopy}. The replica may be closed. */
     void saveCopy() {
         var _ = ReplicaCopy.of(node, shard(), this, true);
     }

@@ -16,11 +16,8 @@ import dev.varve.replication.transport.Envelope;
 import dev.varve.replication.transport.RaftTransport;
 import dev.varve.replication.transport.Timers;
 import dev.varve.replication.users.UserSpread;
-import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
-import dev.varve.storage.engine.NewEpoch;
-import dev.varve.storage.files.StagedDirectories;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.OwnedThread;
 import java.io.IOException;
@@ -34,7 +31,6 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -58,7 +54,7 @@ public final class ShardHost {
     private static final Logger logger = LoggerFactory.getLogger(ShardHost.class);
 
     /** The only order that the root takes too. */
-    private static final String RECOVER = "recover";
+    static final String RECOVER = "recover";
 
     private final NodeParts node;
     private final Timers timers;
@@ -78,6 +74,7 @@ public final class ShardHost {
     private final NodeDirectory directory = new NodeDirectory(this);
     private final Peers peers;
     private final ForwardingTurns turns;
+    private final ReplicaRecoveries recoveries;
     private final Map<Class<?>, Object> attachments = new ConcurrentHashMap<>();
     private volatile @Nullable Port port;
     private volatile BooleanSupplier knowsLeader = () -> false;
@@ -122,6 +119,7 @@ public final class ShardHost {
         this.timers = new Timers(node.options().node());
         this.members = new RootMembers(node.options().node(), this::rootReplica);
         this.peers = new Peers(directory, node.environment().ticker(), new Tasks(node(), node.blocking()));
+        this.recoveries = new ReplicaRecoveries(node, this);
         this.turns = new ForwardingTurns(
                 peers,
                 timers::schedule,
@@ -422,14 +420,11 @@ public final class ShardHost {
                 }
                 hosted.close();
                 requireDeletable(shard, hosted, member); // A store that was being opened has shown its member.
-                if (mayPrecedeRecovery(shard)) {
-                    var _ = saveCopy(shard);
-                }
+                recoveries.saveIfOutdated(shard);
                 node.directories().delete(shard);
                 logger.info("deleted the replica of shard {}", shard);
             } finally {
-                shards.remove(shard);
-                start(shard, false); // Only if it is still there.
+                restart(shard, false);
             }
         });
     }
@@ -440,154 +435,23 @@ public final class ShardHost {
         return replica != null && replica.raft().waitsForSpace();
     }
 
-    private boolean mayPrecedeRecovery(int shard) {
-        ReplicatedStore last = lastReplica(shard);
-        // A recovery may have given up a shard that is not listed, unless its own log has retired it.
-        boolean isGivenUp = !places.shards().contains(shard)
-                && (last == null
-                        || last.shardView().trouble() != null
-                        || !last.shardView().descriptor().isRetired());
-        int epoch = isGivenUp
-                ? places.shards().stream().mapToInt(places::epoch).max().orElse(0)
-                : epoch(shard);
-        return last == null ? epoch > 0 : last.raft().isOutdatedBy(epoch);
-    }
-
-    /**
-     * Saves a copy of this node's replica of a group, with its whole log, unless that copy exists. The store may be
-     * open, closed or damaged. A failure is logged and returned. Waits for the disk.
-     *
-     * @return null if this node has no replica, or an empty one
-     */
-    public @Nullable ReplicaCopy saveCopy(int shard) {
-        return ReplicaCopy.of(node, shard, lastReplica(shard), true);
-    }
-
-    /** Like {@link #saveCopy}, but only checks that the copy fits. */
-    public @Nullable ReplicaCopy planCopy(int shard) {
-        return ReplicaCopy.of(node, shard, lastReplica(shard), false);
-    }
-
     /** Returns the epoch of a shard, as far as this node knows the catalogue. */
     public int epoch(int shard) {
         return places.epoch(shard);
     }
 
-    /**
-     * Returns this node's replica of a group for a recovery; null if it has none, or an empty or failed one. Waits for
-     * the disk.
-     *
-     * @throws StoreException of kind {@code OVERLOADED} while the replica is being opened
-     */
-    public @Nullable Survivor survivor(int shard) throws IOException {
-        HostedShard hosted;
-        boolean runs;
-        synchronized (this) { // See reports().
-            hosted = shards.get(shard);
-            runs = root != null;
-        }
-        ReplicatedStore last = lastReplica(shard);
-        boolean cannotOpen = hosted != null && hosted.cannotOpen();
-        if (!runs || (hosted != null && last == null && !cannotOpen)) {
-            throw new StoreException(Kind.OVERLOADED, "it is starting or stopping");
-        }
-        return last == null || cannotOpen ? null : last.survivor();
+    /** Returns the recoveries and the saved copies of this node's replicas. */
+    public ReplicaRecoveries recoveries() {
+        return recoveries;
     }
 
-    private @Nullable ReplicatedStore lastReplica(int shard) {
+    /** Returns the last replica of a group, which may be closed. */
+    @Nullable
+    ReplicatedStore lastReplica(int shard) {
         HostedShard hosted = shards.get(shard);
         return shard == 0
                 ? rootReplica()
                 : hosted == null ? null : hosted.loop().replica();
-    }
-
-    /**
-     * Makes a replica the only voter of its group, in a higher epoch; see {@link NewEpoch}. Saves a copy first.
-     * May be repeated. Never blocks.
-     *
-     * @param shard 0 for the root. The node then also closes its connections and its shards for a moment
-     * @param member the member that the caller means
-     * @param newMember the id that the replica gets
-     * @param callback receives null once the order is durable, or why it may not be. The replica then restarts
-     */
-    public void recover(
-            int shard, int epoch, String member, String newMember, Consumer<@Nullable StoreException> callback) {
-        order(shard, RECOVER, callback, view -> {
-            ReplicatedStore last = lastReplica(shard);
-            if (last == null) {
-                throw new StoreException(Kind.OVERLOADED, "node '" + node() + "' has not opened its replica");
-            }
-            last.recover(epoch, member, newMember);
-        });
-    }
-
-    /** Returns the store that a restore has staged here for a lost shard, or null. Waits for the disk. */
-    public LostShards.@Nullable Archive staged(int shard) {
-        AtomicReference<LostShards.@Nullable Archive> found = new AtomicReference<>();
-        StoreException failure =
-                carryOut(shard, "restore", _ -> found.set(lostShards().archive(shard)));
-        if (failure != null) {
-            throw failure;
-        }
-        return found.get();
-    }
-
-    /**
-     * Gives a shard that has lost all replicas a new one, as the only voter of a higher epoch. This node's old replica
-     * is deleted, after a copy is saved. May be repeated. Never blocks.
-     *
-     * @param hasDonor true if the order names a replica on this node, and no staged store
-     * @param callback receives null once the replica is durable, or why it may not be
-     */
-    public void rebirth(LostShards.Rebirth rebirth, boolean hasDonor, Consumer<@Nullable StoreException> callback) {
-        int shard = rebirth.shard().id();
-        order(shard, "restore", callback, view -> {
-            HostedShard hosted = shards.get(shard);
-            ReplicatedStore last = lastReplica(shard);
-            if (hosted != null && last == null && !hosted.cannotOpen()) {
-                throw new StoreException(Kind.OVERLOADED, "node '" + node() + "' has not opened its replica");
-            } else if (last != null && last.raft().epoch() >= rebirth.epoch()) {
-                return;
-            }
-            try {
-                if (hosted != null) {
-                    hosted.close();
-                }
-                var _ = saveCopy(shard);
-                lostShards().enter(hasDonor ? stage(rebirth) : rebirth, LostShards.Root.of(node(), view));
-            } finally {
-                shards.remove(shard);
-                start(shard, true);
-            }
-        });
-    }
-
-    /** Closes the {@link Donor} of an order for a moment. Returns the order for the store that was staged from it. */
-    private LostShards.Rebirth stage(LostShards.Rebirth order) throws IOException {
-        int donor = order.archive();
-        HostedShard hosted = shards.get(donor);
-        if (hosted == null) {
-            throw new StoreException(
-                    Kind.INVALID_ARGUMENT, "node '" + node() + "' no longer has a replica of shard " + donor);
-        }
-        hosted.close();
-        try (Store store = hosted.openStore()) {
-            Donor.stage(
-                    store,
-                    order.shard(),
-                    new StagedDirectories(node.environment(), node.directories().data()));
-        } finally {
-            if (donor != order.shard().id()) {
-                shards.remove(donor);
-                start(donor, false);
-            }
-        }
-        return new LostShards.Rebirth(
-                order.shard(), order.parent(), order.epoch(), order.shard().id());
-    }
-
-    private LostShards lostShards() {
-        return new LostShards(node.environment(), node.directories());
     }
 
     /** Called when some replica of the root has an epoch. Returns whether this node therefore gives up its own. */
@@ -613,11 +477,12 @@ public final class ShardHost {
         }
     }
 
-    private interface Order {
+    interface Order {
         void run(RootView root) throws IOException;
     }
 
-    private void order(int shard, String verb, Consumer<@Nullable StoreException> callback, Order order) {
+    /** Carries out an order on another thread. One order runs at a time. */
+    void order(int shard, String verb, Consumer<@Nullable StoreException> callback, Order order) {
         try {
             node.blocking().execute(() -> callback.accept(carryOut(shard, verb, order)));
         } catch (RejectedExecutionException e) {
@@ -625,7 +490,8 @@ public final class ShardHost {
         }
     }
 
-    private @Nullable StoreException carryOut(int shard, String verb, Order order) {
+    @Nullable
+    StoreException carryOut(int shard, String verb, Order order) {
         synchronized (orders) {
             RootView view = root;
             if (shard < 0 || (shard == 0 && !verb.equals(RECOVER))) {
@@ -743,6 +609,24 @@ public final class ShardHost {
             shards.put(shard, hosted);
         }
         return hosted;
+    }
+
+    /** Runs a closed replica again, if its directory is still there. Only an {@link Order} may call this. */
+    void restart(int shard, boolean stands) throws IOException {
+        shards.remove(shard);
+        start(shard, stands);
+    }
+
+    /**
+     * Returns a shard that has a directory on this node, or null.
+     *
+     * @throws StoreException of kind {@code OVERLOADED} while the node starts or stops, and so cannot tell
+     */
+    synchronized @Nullable HostedShard hosted(int shard) {
+        if (root == null) {
+            throw new StoreException(Kind.OVERLOADED, "it is starting or stopping");
+        }
+        return shards.get(shard);
     }
 
     ReplicaListeners listeners() {

@@ -41,7 +41,10 @@ final class CopyRequests {
     }
 
     private Optional<ReplicaCopy> answer(Save save) {
-        return Optional.ofNullable(save.writes ? host.saveCopy(save.shard) : host.planCopy(save.shard));
+        return Optional.ofNullable(
+                save.writes
+                        ? host.recoveries().saveCopy(save.shard)
+                        : host.recoveries().planCopy(save.shard));
     }
 
     /**

@@ -176,7 +176,8 @@ final class LossRecovery {
     // ---- Answers to other nodes ----
 
     private CompletableFuture<Optional<Archive>> staged(int shard) {
-        return peers.tasks().startOnDisk(() -> Optional.ofNullable(host.staged(shard)));
+        return peers.tasks()
+                .startOnDisk(() -> Optional.ofNullable(host.recoveries().staged(shard)));
     }
 
     private static BodyWriter writeArchive(BodyWriter out, Optional<Archive> staged) {

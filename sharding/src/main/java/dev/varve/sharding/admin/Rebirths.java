@@ -78,7 +78,7 @@ final class Rebirths {
         if (row == null || row.epoch() != order.epoch()) {
             throw new StoreException(Kind.BLOCKED, "another request has replaced it");
         } else if (row.voters().equals(RestoredRow.awaiting(host.node()))) {
-            Tasks.await(done -> host.rebirth(order, hasDonor, done));
+            Tasks.await(done -> host.recoveries().rebirth(order, hasDonor, done));
         }
         return Empty.EMPTY;
     }

@@ -419,7 +419,7 @@ final class Recovery {
         try {
             return switch (question) {
                 case Question.Inspect(int shard) -> {
-                    Survivor survivor = host.survivor(shard);
+                    Survivor survivor = host.recoveries().survivor(shard);
                     yield survivor == null ? NOTHING : survivor.encode();
                 }
                 case Question.Claim claim -> grant(claim);

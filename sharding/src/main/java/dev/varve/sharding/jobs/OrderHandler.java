@@ -43,7 +43,8 @@ final class OrderHandler {
     CompletableFuture<byte[]> carryOut(Order order) {
         int shard = order.shard();
         return switch (order) {
-            case Order.Recover to -> ended(done -> host.recover(shard, to.epoch(), to.member(), to.newMember(), done));
+            case Order.Recover to ->
+                ended(done -> host.recoveries().recover(shard, to.epoch(), to.member(), to.newMember(), done));
             case Order.Flush _ -> ended(replica(shard)::flush);
             case Order.ChooseKey choice -> CompletableFuture.completedFuture(chooseKey(choice));
             case Order.Split split -> split(split);

@@ -75,7 +75,8 @@ class RecoveryDuringSplitTest {
         var _ = cluster.restorePower(Seeds.random(Seeds.first()));
         cluster.start(List.of("a"));
         cluster.until("the parent is open", () -> cluster.node("a").shards().replica(parent) != null);
-        Survivor survivor = Objects.requireNonNull(cluster.node("a").shards().survivor(parent));
+        Survivor survivor =
+                Objects.requireNonNull(cluster.node("a").shards().recoveries().survivor(parent));
         assertThat(survivor.unappliedChildren()).containsExactly(parent + 1);
     }
 

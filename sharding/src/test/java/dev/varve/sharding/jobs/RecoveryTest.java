@@ -136,7 +136,7 @@ class RecoveryTest {
             public void ended(ShardReplica replica) {
                 if (replica.shard() == 1 && host.epoch(1) == 1) {
                     try {
-                        seemsLost.complete(host.survivor(1) == null);
+                        seemsLost.complete(host.recoveries().survivor(1) == null);
                     } catch (IOException | StoreException e) {
                         seemsLost.complete(e instanceof IOException);
                     }

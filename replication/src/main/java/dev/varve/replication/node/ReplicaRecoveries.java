@@ -1,0 +1,166 @@
+package dev.varve.replication.node;
+
+import dev.varve.replication.group.ShardPlaces;
+import dev.varve.storage.Store;
+import dev.varve.storage.StoreException;
+import dev.varve.storage.StoreException.Kind;
+import dev.varve.storage.engine.NewEpoch;
+import dev.varve.storage.files.StagedDirectories;
+import java.io.IOException;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The part of one node in a recovery: it reports its replicas, saves copies of them, and moves them into a new epoch.
+ * Each change is an order of the {@link ShardHost}, so none runs beside a create or delete. Thread-safe.
+ */
+public final class ReplicaRecoveries {
+
+    private final NodeParts node;
+    private final ShardHost host;
+
+    ReplicaRecoveries(NodeParts node, ShardHost host) {
+        this.node = node;
+        this.host = host;
+    }
+
+    /**
+     * Saves a copy of this node's replica of a group, with its whole log, unless that copy exists. The store may be
+     * open, closed or damaged. A failure is logged and returned. Waits for the disk.
+     *
+     * @return null if this node has no replica, or an empty one
+     */
+    public @Nullable ReplicaCopy saveCopy(int shard) {
+        return ReplicaCopy.of(node, shard, host.lastReplica(shard), true);
+    }
+
+    /** Like {@link #saveCopy}, but only checks that the copy fits. */
+    public @Nullable ReplicaCopy planCopy(int shard) {
+        return ReplicaCopy.of(node, shard, host.lastReplica(shard), false);
+    }
+
+    /** Saves a copy of a replica that is about to be deleted, if it may be from before a recovery. */
+    void saveIfOutdated(int shard) {
+        if (mayPrecedeRecovery(shard)) {
+            var _ = saveCopy(shard);
+        }
+    }
+
+    private boolean mayPrecedeRecovery(int shard) {
+        ShardPlaces places = host.places();
+        ReplicatedStore last = host.lastReplica(shard);
+        // A recovery may have given up a shard that is not listed, unless its own log has retired it.
+        boolean isGivenUp = !places.shards().contains(shard)
+                && (last == null
+                        || last.shardView().trouble() != null
+                        || !last.shardView().descriptor().isRetired());
+        int epoch = isGivenUp
+                ? places.shards().stream().mapToInt(places::epoch).max().orElse(0)
+                : places.epoch(shard);
+        return last == null ? epoch > 0 : last.raft().isOutdatedBy(epoch);
+    }
+
+    /**
+     * Returns this node's replica of a group for a recovery; null if it has none, or an empty or failed one. Waits for
+     * the disk.
+     *
+     * @throws StoreException of kind {@code OVERLOADED} while the replica is being opened
+     */
+    public @Nullable Survivor survivor(int shard) throws IOException {
+        HostedShard hosted = host.hosted(shard);
+        ReplicatedStore last = host.lastReplica(shard);
+        boolean cannotOpen = hosted != null && hosted.cannotOpen();
+        if (hosted != null && last == null && !cannotOpen) {
+            throw new StoreException(Kind.OVERLOADED, "it is starting or stopping");
+        }
+        return last == null || cannotOpen ? null : last.survivor();
+    }
+
+    /**
+     * Makes a replica the only voter of its group, in a higher epoch; see {@link NewEpoch}. Saves a copy first.
+     * May be repeated. Never blocks.
+     *
+     * @param shard 0 for the root. The node then also closes its connections and its shards for a moment
+     * @param member the member that the caller means
+     * @param newMember the id that the replica gets
+     * @param callback receives null once the order is durable, or why it may not be. The replica then restarts
+     */
+    public void recover(
+            int shard, int epoch, String member, String newMember, Consumer<@Nullable StoreException> callback) {
+        host.order(shard, ShardHost.RECOVER, callback, view -> {
+            ReplicatedStore last = host.lastReplica(shard);
+            if (last == null) {
+                throw new StoreException(Kind.OVERLOADED, "node '" + host.node() + "' has not opened its replica");
+            }
+            last.recover(epoch, member, newMember);
+        });
+    }
+
+    /** Returns the store that a restore has staged here for a lost shard, or null. Waits for the disk. */
+    public LostShards.@Nullable Archive staged(int shard) {
+        AtomicReference<LostShards.@Nullable Archive> found = new AtomicReference<>();
+        StoreException failure =
+                host.carryOut(shard, "restore", _ -> found.set(lostShards().archive(shard)));
+        if (failure != null) {
+            throw failure;
+        }
+        return found.get();
+    }
+
+    /**
+     * Gives a shard that has lost all replicas a new one, as the only voter of a higher epoch. This node's old replica
+     * is deleted, after a copy is saved. May be repeated. Never blocks.
+     *
+     * @param hasDonor true if the order names a replica on this node, and no staged store
+     * @param callback receives null once the replica is durable, or why it may not be
+     */
+    public void rebirth(LostShards.Rebirth rebirth, boolean hasDonor, Consumer<@Nullable StoreException> callback) {
+        int shard = rebirth.shard().id();
+        host.order(shard, "restore", callback, view -> {
+            HostedShard hosted = host.hosted(shard);
+            ReplicatedStore last = host.lastReplica(shard);
+            if (hosted != null && last == null && !hosted.cannotOpen()) {
+                throw new StoreException(Kind.OVERLOADED, "node '" + host.node() + "' has not opened its replica");
+            } else if (last != null && last.raft().epoch() >= rebirth.epoch()) {
+                return;
+            }
+            try {
+                if (hosted != null) {
+                    hosted.close();
+                }
+                var _ = saveCopy(shard);
+                lostShards().enter(hasDonor ? stage(rebirth) : rebirth, LostShards.Root.of(host.node(), view));
+            } finally {
+                host.restart(shard, true);
+            }
+        });
+    }
+
+    /** Closes the {@link Donor} of an order for a moment. Returns the order for the store that was staged from it. */
+    private LostShards.Rebirth stage(LostShards.Rebirth order) throws IOException {
+        int donor = order.archive();
+        HostedShard hosted = host.hosted(donor);
+        if (hosted == null) {
+            throw new StoreException(
+                    Kind.INVALID_ARGUMENT, "node '" + host.node() + "' no longer has a replica of shard " + donor);
+        }
+        hosted.close();
+        try (Store store = hosted.openStore()) {
+            Donor.stage(
+                    store,
+                    order.shard(),
+                    new StagedDirectories(node.environment(), node.directories().data()));
+        } finally {
+            if (donor != order.shard().id()) {
+                host.restart(donor, false);
+            }
+        }
+        return new LostShards.Rebirth(
+                order.shard(), order.parent(), order.epoch(), order.shard().id());
+    }
+
+    private LostShards lostShards() {
+        return new LostShards(node.environment(), node.directories());
+    }
+}
