@@ -68,7 +68,7 @@ final class Arithmetic extends Expression {
     @Nullable
     Object evaluate(Frame frame) {
         Object first = left.evaluate(frame);
-        Object second = operator == Operator.NEGATE ? first : right.evaluate(frame);
+        Object second = operator == Operator.NEGATE ? first : right.evaluateAfter(frame, first);
         if (first instanceof Double a && second instanceof Double b) {
             return operator.apply(a, b);
         }

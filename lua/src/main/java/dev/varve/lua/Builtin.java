@@ -19,8 +19,35 @@ public final class Builtin extends LuaFunction {
 
     private final Consumer<Frame> body;
 
+    /** The memory of a function that a run has created, without the values that it uses; otherwise 0. */
+    private final int bytes;
+
+    private final Object[] used;
+
     private Builtin(Consumer<Frame> body) {
+        this(body, 0, new Object[0]);
+    }
+
+    private Builtin(Consumer<Frame> body, int bytes, Object[] used) {
         this.body = body;
+        this.bytes = bytes;
+        this.used = used;
+    }
+
+    /** Returns a copy for one run, which has allocated some bytes for it. It refers to these values of Lua. */
+    public Builtin holding(int allocatedBytes, Object... values) {
+        return new Builtin(body, allocatedBytes, values);
+    }
+
+    @Override
+    boolean isShared() {
+        return bytes == 0;
+    }
+
+    @Override
+    void addTo(Census census) {
+        census.addBytes(bytes);
+        census.addAll(used, used.length);
     }
 
     /** Returns a function with one result. */
@@ -47,7 +74,15 @@ public final class Builtin extends LuaFunction {
         frame.base = start;
         frame.count = stack.top - start;
         frame.meter.scan(frame.count);
+        int pinned = stack.pinned;
+        boolean fromBuiltin = frame.meter.inBuiltin;
+        frame.outerBytes = frame.meter.builtinBytes;
+        frame.meter.inBuiltin = true;
+        stack.pin(this);
         body.accept(frame);
+        stack.pinned = pinned;
+        frame.meter.inBuiltin = fromBuiltin;
+        frame.meter.builtinBytes = frame.outerBytes;
         stack.moveDown(start + frame.count, start);
     }
 }

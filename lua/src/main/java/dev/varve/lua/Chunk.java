@@ -18,7 +18,7 @@ public final class Chunk {
     private Chunk(String name, Globals globals, Prototype code) {
         this.name = name;
         this.globals = globals;
-        this.main = new Closure(code, new Cell[0]);
+        this.main = new Closure(code, new Cell[0], true);
     }
 
     /**
@@ -35,18 +35,24 @@ public final class Chunk {
 
     /**
      * Runs the script, and returns its first result. Whatever a builtin function or the supervisor throws passes
-     * through.
+     * through. The meter must {@linkplain Meter#keep keep} the values that the context has.
      *
      * @param context any state of the run that builtin functions need; see {@link Frame#context}
      * @throws LuaError if the script does not catch one
      * @throws DepthException if the script is nested too deeply
      */
     public @Nullable Object run(Meter meter, Object context) {
-        return new Frame(this, meter, context).call(main);
+        return call(main, meter, context);
     }
 
     /** Calls a function that a {@linkplain #run run} with the same meter has created, and returns its first result. */
     public @Nullable Object call(LuaFunction function, Meter meter, Object context, Object... arguments) {
-        return new Frame(this, meter, context).call(function, arguments);
+        Frame root = new Frame(this, meter, context);
+        meter.stack = root.stack;
+        try {
+            return root.call(function, arguments);
+        } finally {
+            meter.stack = null;
+        }
     }
 }

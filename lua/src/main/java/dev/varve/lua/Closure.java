@@ -5,16 +5,43 @@ import java.util.Objects;
 /** A function of a script, with the variables that it has captured. */
 final class Closure extends LuaFunction {
 
+    private static final int CLOSURE_BYTES = 40;
+
+    /** A reference to a cell, the cell, and the number that it may hold. */
+    private static final int UPVALUE_BYTES = 36;
+
     private final Prototype code;
+    private final boolean isShared;
     final Cell[] upvalues;
 
-    Closure(Prototype code, Cell[] upvalues) {
+    Closure(Prototype code, Cell[] upvalues, boolean isShared) {
         this.code = code;
         this.upvalues = upvalues;
+        this.isShared = isShared;
+    }
+
+    /** Returns the memory of a closure with this many upvalues. */
+    static long bytes(int upvalues) {
+        return CLOSURE_BYTES + (long) UPVALUE_BYTES * upvalues;
+    }
+
+    @Override
+    boolean isShared() {
+        return isShared;
+    }
+
+    @Override
+    void addTo(Census census) {
+        census.addBytes(bytes(upvalues.length));
+        census.addAll(upvalues, upvalues.length);
     }
 
     @Override
     void call(Frame caller, int start) {
+        int pinned = caller.stack.pinned;
+        boolean fromBuiltin = caller.meter.inBuiltin;
+        caller.meter.inBuiltin = false;
+        caller.stack.pin(this);
         Closure closure = this;
         for (int tailCalls = 0; ; tailCalls++) {
             Statement body = closure.code.body();
@@ -27,9 +54,14 @@ final class Closure extends LuaFunction {
             Statement.Exit exit = body.run(frame);
             frame.stack.moveDown(results, start);
             if (exit != Statement.Exit.TAIL_CALL) {
+                frame.closure = null;
+                caller.stack.pinned = pinned;
+                caller.meter.inBuiltin = fromBuiltin;
                 return;
             }
             closure = Objects.requireNonNull(frame.closure);
+            caller.stack.pinned = pinned + 1;
+            caller.stack.pin(closure);
         }
     }
 
@@ -46,13 +78,12 @@ final class Closure extends LuaFunction {
             stack.pushCopies(start, parameters);
             stack.push(code.varargs() == Prototype.Varargs.IN_TABLE ? argumentTable(frame) : null);
         }
-        stack.reserve(frame.base + code.slots());
-        stack.top = frame.base + code.slots();
+        stack.resize(frame.base + code.slots()); // Clears the values of earlier calls.
     }
 
     private static LuaTable argumentTable(Frame frame) {
         LuaTable table = new LuaTable(frame.meter, frame.count, 1);
-        for (int i = 0; i < frame.count; i++) {
+        for (int i = 0; i < frame.count; i++) { // The table has room, so nothing is allocated.
             table.put(i + 1, frame.stack.slots[frame.base - frame.count + i]);
         }
         table.put("n", (double) frame.count);

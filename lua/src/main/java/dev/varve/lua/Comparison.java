@@ -59,7 +59,7 @@ abstract class Comparison extends Expression {
         @Override
         boolean holds(Frame frame) {
             Object first = left.evaluate(frame);
-            Object second = right.evaluate(frame);
+            Object second = right.evaluateAfter(frame, first);
             if (first instanceof LuaTable a && second instanceof LuaTable b) {
                 frame.site = this;
                 return Operations.isEqual(frame, a, b) == expected;
@@ -86,7 +86,7 @@ abstract class Comparison extends Expression {
         @Override
         boolean holds(Frame frame) {
             Object first = left.evaluate(frame);
-            Object second = right.evaluate(frame);
+            Object second = right.evaluateAfter(frame, first);
             frame.site = this;
             return Operations.isOrdered(frame, swapped ? second : first, swapped ? first : second, orEqual);
         }

@@ -55,6 +55,8 @@ final class Concatenation extends Expression {
         frame.site = this;
         for (int i = last - 1; i >= 0; i--) {
             result = Operations.concatenate(frame, frame.stack.slots[start + i], result, parts[i], parts[i + 1]);
+            frame.stack.slots[start + i] = result;
+            frame.stack.top = start + i + 1;
         }
         return result;
     }

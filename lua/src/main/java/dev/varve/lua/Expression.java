@@ -13,6 +13,17 @@ abstract class Expression extends Node {
     /** Returns the first value, and leaves the top of the stack where it was. */
     abstract @Nullable Object evaluate(Frame frame);
 
+    /** Like {@link #evaluate}, while an earlier operand waits. */
+    final @Nullable Object evaluateAfter(Frame frame, @Nullable Object operand) {
+        if (operand instanceof Double) {
+            return evaluate(frame);
+        }
+        frame.stack.pin(operand);
+        Object value = evaluate(frame);
+        frame.stack.pinned--;
+        return value;
+    }
+
     /** Evaluates the expression as a condition. */
     boolean holds(Frame frame) {
         return Values.isTrue(evaluate(frame));

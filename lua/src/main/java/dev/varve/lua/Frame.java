@@ -38,6 +38,9 @@ public final class Frame {
     /** The number of functions that this call has replaced by tail calls. */
     int tailCalls;
 
+    /** The {@link Meter#builtinBytes} when this call of a builtin function began. */
+    long outerBytes;
+
     /** The node that last called a function or failed. */
     @Nullable
     Node site;
@@ -66,6 +69,14 @@ public final class Frame {
         }
         callee.depth = depth + height;
         return callee;
+    }
+
+    /**
+     * Tells the meter how much of its own allocations this builtin function still needs. A function that creates
+     * garbage in a loop calls this in each round.
+     */
+    public void needsOnly(long bytes) {
+        meter.builtinBytes = outerBytes + bytes;
     }
 
     public Meter meter() {
@@ -174,10 +185,13 @@ public final class Frame {
     /** Calls a function, and returns its first result. */
     public @Nullable Object call(@Nullable Object function, @Nullable Object... arguments) {
         int start = stack.top;
+        int pinned = stack.pinned;
         for (Object argument : arguments) {
             stack.push(argument);
+            stack.pin(argument); // The function may overwrite its parameters.
         }
         Operations.callable(this, function, null, start).call(this, start);
+        stack.pinned = pinned;
         return stack.popFrom(start);
     }
 
@@ -188,13 +202,14 @@ public final class Frame {
      */
     public @Nullable LuaError tryCall(@Nullable Object function, int firstArgument) {
         int start = stack.top;
+        int pinned = stack.pinned;
         try {
             stack.push(true);
             stack.pushCopies(base + firstArgument - 1, count - firstArgument + 1);
             Operations.callable(this, function, null, start + 1).call(this, start + 1);
             return null;
         } catch (LuaError e) {
-            stack.top = start;
+            unwind(start, pinned);
             return e;
         }
     }
@@ -202,11 +217,24 @@ public final class Frame {
     /** Calls a function with one argument. Returns its first result, or another value if it raises an error. */
     public @Nullable Object callOrElse(@Nullable Object function, @Nullable Object argument, Object otherwise) {
         int start = stack.top;
+        int pinned = stack.pinned;
         try {
             return call(function, argument);
         } catch (LuaError e) {
-            stack.top = start;
+            unwind(start, pinned);
             return otherwise;
+        }
+    }
+
+    /** Drops all that the calls have held which an error has ended. */
+    private void unwind(int top, int pinned) {
+        stack.top = top;
+        stack.pinned = pinned;
+        meter.inBuiltin = true;
+        needsOnly(0);
+        for (Frame ended = callee; ended != null && ended.depth > 0; ended = ended.callee) {
+            ended.closure = null;
+            ended.depth = 0; // So the next error need not pass the frames that no call has used since.
         }
     }
 

@@ -41,7 +41,9 @@ final class FunctionCall extends Expression {
             frame.site = this;
             function = Operations.index(frame, function, method, target);
         }
+        frame.stack.pin(function);
         pushAll(frame, arguments);
+        frame.stack.pinned--;
         frame.site = this;
         return Operations.callable(frame, function, callee, start);
     }

@@ -5,11 +5,6 @@ import java.util.Objects;
 /** {@code function ... end}. Each evaluation creates a closure. */
 final class FunctionDefinition extends Expression {
 
-    private static final int CLOSURE_BYTES = 40;
-
-    /** A reference to a cell, the cell, and the number that it may hold. */
-    private static final int UPVALUE_BYTES = 36;
-
     private final Prototype code;
 
     FunctionDefinition(Prototype code) {
@@ -20,14 +15,14 @@ final class FunctionDefinition extends Expression {
     @Override
     Object evaluate(Frame frame) {
         int[] captures = code.captures();
-        frame.meter.allocate(CLOSURE_BYTES + (long) UPVALUE_BYTES * captures.length);
+        frame.meter.allocate(Closure.bytes(captures.length));
         Cell[] upvalues = new Cell[captures.length];
         for (int i = 0; i < captures.length; i++) {
             upvalues[i] = captures[i] >= 0
                     ? capture(frame.stack, frame.base + captures[i])
                     : Objects.requireNonNull(frame.closure).upvalues[~captures[i]];
         }
-        return new Closure(code, upvalues);
+        return new Closure(code, upvalues, false);
     }
 
     private static Cell capture(ValueStack stack, int slot) {

@@ -72,12 +72,15 @@ abstract class Loop extends Statement {
 
         @Override
         Exit run(Frame frame) {
-            Object firstValue = first.evaluate(frame);
-            Object limitValue = limit.evaluate(frame);
-            Object stepValue = step.evaluate(frame);
-            double from = number(frame, firstValue, "initial value");
-            double to = number(frame, limitValue, "limit");
-            double by = number(frame, stepValue, "step");
+            ValueStack stack = frame.stack;
+            int start = stack.top;
+            stack.push(first.evaluate(frame));
+            stack.push(limit.evaluate(frame));
+            stack.push(step.evaluate(frame));
+            double from = number(frame, stack.slots[start], "initial value");
+            double to = number(frame, stack.slots[start + 1], "limit");
+            double by = number(frame, stack.slots[start + 2], "step");
+            stack.top = start;
             Exit exit = null;
             // Lua subtracts the step before the first round, which can round the first value.
             for (double i = from - by + by; exit == null && (by > 0 ? i <= to : i >= to); i += by) {
@@ -122,6 +125,9 @@ abstract class Loop extends Statement {
             Object state = stack.slots[start + 1];
             Object control = stack.slots[start + 2];
             stack.top = start;
+            stack.pin(generator);
+            stack.pin(state);
+            stack.pin(control);
             while (true) {
                 stack.push(state);
                 stack.push(control);
@@ -131,8 +137,11 @@ abstract class Loop extends Statement {
                 frame.meter.copy(8L * count);
                 System.arraycopy(stack.slots, start, stack.slots, frame.base + slot, count);
                 control = stack.popFrom(start);
+                stack.pinned--;
+                stack.pin(control);
                 Exit exit = control == null ? Exit.NORMAL : round(frame);
                 if (exit != null) {
+                    stack.pinned -= 3;
                     return exit;
                 }
             }

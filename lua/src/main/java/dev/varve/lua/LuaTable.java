@@ -46,6 +46,7 @@ public final class LuaTable {
 
     private @Nullable LuaTable metatable;
     private boolean frozen;
+    private byte mark;
 
     /** Creates a table for a library. Its memory is not counted. */
     public LuaTable() {
@@ -92,6 +93,23 @@ public final class LuaTable {
 
     public boolean isFrozen() {
         return frozen;
+    }
+
+    /** Sets the mark of a census, and returns whether the table must be counted. */
+    boolean mark(byte next) {
+        if (meter == null || mark == next) {
+            return false;
+        }
+        mark = next;
+        return true;
+    }
+
+    /** Counts this table and its references. */
+    void addTo(Census census) {
+        census.addBytes(TABLE_BYTES + (long) ELEMENT_BYTES * array.length + (long) ENTRY_BYTES * (entries.length / 2));
+        census.add(metatable);
+        census.addAll(array, array.length);
+        census.addAll(entries, 2 * entryCount);
     }
 
     // ---- Reading ----

@@ -25,7 +25,10 @@ final class Operations {
                 }
                 throw wrongType(frame, "index", current, link == 0 ? source : null);
             } else if (handler instanceof LuaFunction) {
-                return frame.call(handler, current, key);
+                frame.stack.pin(object);
+                Object result = frame.call(handler, current, key);
+                frame.stack.pinned--;
+                return result;
             }
             frame.meter.spend(1);
             current = handler;

@@ -1,5 +1,7 @@
 package dev.varve.lua;
 
+import java.util.Arrays;
+
 /** A node that has effects. This file also holds all statements but the loops. */
 abstract class Statement extends Node {
 
@@ -56,10 +58,12 @@ abstract class Statement extends Node {
         Exit run(Frame frame) {
             ValueStack stack = frame.stack;
             if (count == 1 && values.length == 1) {
+                stack.slots[frame.base + slot] = null; // The value of the loop's last round is out of reach.
                 Object value = values[0].evaluate(frame);
                 stack.slots[frame.base + slot] = value;
             } else {
                 int start = stack.top;
+                Arrays.fill(stack.slots, frame.base + slot, frame.base + slot + count, null);
                 Expression.pushAll(frame, values);
                 frame.meter.scan(count);
                 stack.resize(start + count);
@@ -83,11 +87,22 @@ abstract class Statement extends Node {
 
         @Override
         Exit run(Frame frame) {
+            if (!(target instanceof Variable.Field)) {
+                Object result = value.evaluate(frame);
+                frame.site = this;
+                target.assign(frame, null, null, result);
+                return Exit.NORMAL;
+            }
+            ValueStack stack = frame.stack;
             Object owner = target.owner(frame);
+            stack.pin(owner);
             Object key = target.key(frame);
+            stack.pin(key);
             Object result = value.evaluate(frame);
+            stack.pin(result);
             frame.site = this;
             target.assign(frame, owner, key, result);
+            stack.pinned -= 3;
             return Exit.NORMAL;
         }
     }

@@ -12,10 +12,20 @@ public interface Supervisor {
     /**
      * Asks for memory before it is allocated.
      *
-     * @param bytes the sum of all allocations of the run, live or not, including the next one
-     * @return the sum up to which the run may allocate without asking again
+     * @param bytes the memory of the run with the next allocation. It may be less than in the call before
+     * @return the memory up to which the run may grow without asking again
      */
     long grant(long bytes);
+
+    /** Returns the most that {@link #grant} allows. The run asks for more only if it can reach that much. */
+    default long limitBytes() {
+        return Long.MAX_VALUE;
+    }
+
+    /** Returns the memory that an array of this many bytes takes, without its header. */
+    default long arrayBytes(int length) {
+        return length;
+    }
 
     /** Reports that the run is about to use more than a tenth of a limit of depth, and so needs a large stack. */
     void goesDeep();

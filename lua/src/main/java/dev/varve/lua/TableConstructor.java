@@ -26,12 +26,15 @@ final class TableConstructor extends Expression {
         ValueStack stack = frame.stack;
         int start = stack.top;
         LuaTable table = new LuaTable(frame.meter, values.length - keyed, keyed);
+        stack.pin(table);
         for (int i = 0; i < values.length; i++) {
             if (keys[i] != null) {
-                Object key = keys[i].evaluate(frame);
-                Object value = values[i].evaluate(frame);
+                int entry = stack.top;
+                stack.push(keys[i].evaluate(frame));
+                stack.push(values[i].evaluate(frame));
                 frame.site = this;
-                frame.rawSet(table, key, value);
+                frame.rawSet(table, stack.slots[entry], stack.slots[entry + 1]);
+                stack.top = entry;
             } else if (i == values.length - 1) {
                 values[i].push(frame);
             } else {
@@ -43,6 +46,7 @@ final class TableConstructor extends Expression {
             table.put(slot - start + 1, stack.slots[slot]);
         }
         stack.top = start;
+        stack.pinned--;
         return table;
     }
 }

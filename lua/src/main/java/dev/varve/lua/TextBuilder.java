@@ -20,6 +20,11 @@ public final class TextBuilder {
         return length;
     }
 
+    /** Returns the memory that the builder takes. */
+    public long bytes() {
+        return meter.stringBytes(bytes.length);
+    }
+
     /** Appends the lowest eight bits of a number. */
     public TextBuilder appendByte(int value) {
         reserve(1);

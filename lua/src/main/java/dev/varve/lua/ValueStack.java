@@ -20,6 +20,12 @@ final class ValueStack {
     /** The first free slot. */
     int top;
 
+    /** Values that nodes have only in variables of Java. Their number is bounded by the depth of the run. */
+    private @Nullable Object[] pins = new Object[8];
+
+    /** The number of pinned values. Whoever catches an error restores it, like {@link #top}. */
+    int pinned;
+
     ValueStack(Meter meter) {
         this.meter = meter;
     }
@@ -27,6 +33,23 @@ final class ValueStack {
     void push(@Nullable Object value) {
         reserve(top + 1);
         slots[top++] = value;
+    }
+
+    /** Makes a value count as reachable until {@link #pinned} falls again. */
+    void pin(@Nullable Object value) {
+        if (pinned == pins.length) {
+            pins = Arrays.copyOf(pins, 2 * pinned);
+        }
+        pins[pinned++] = value;
+    }
+
+    /** Counts the values in use, and clears the others so that Java can free them. */
+    void addTo(Census census) {
+        Arrays.fill(slots, top, slots.length, null);
+        Arrays.fill(pins, pinned, pins.length, null);
+        census.addBytes((long) SLOT_BYTES * (slots.length - FIRST_SLOTS));
+        census.addAll(slots, slots.length);
+        census.addAll(pins, pinned);
     }
 
     /** Pushes copies of some slots. */
@@ -75,7 +98,7 @@ final class ValueStack {
     void reserve(int size) {
         if (size > slots.length) {
             int capacity = Math.max(size, 2 * slots.length);
-            meter.allocate((long) SLOT_BYTES * (capacity - slots.length));
+            meter.allocateWithoutCensus((long) SLOT_BYTES * (capacity - slots.length));
             slots = Arrays.copyOf(slots, capacity);
         }
     }

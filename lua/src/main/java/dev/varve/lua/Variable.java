@@ -132,7 +132,7 @@ abstract class Variable extends Expression {
         @Nullable
         Object evaluate(Frame frame) {
             Object owner = object.evaluate(frame);
-            Object index = key.evaluate(frame);
+            Object index = key.evaluateAfter(frame, owner);
             if (owner instanceof LuaTable table) {
                 Object value = table.get(index);
                 if (value != null || table.metatable() == null) {

@@ -21,7 +21,8 @@
  * and the messages of errors.
  *
  * <p>Each node knows the height and the size of its tree. A call adds its function's height to the depth of the run,
- * which bounds Java's stack. A call and a round of a loop count their size as work.
+ * which bounds Java's stack. A call and a round of a loop count their size as work. Memory counts when it is allocated,
+ * and until a {@code Census} finds that the run no longer reaches it.
  */
 @NullMarked
 package dev.varve.lua;

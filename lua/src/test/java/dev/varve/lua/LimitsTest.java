@@ -74,6 +74,94 @@ class LimitsTest {
         assertThatThrownBy(() -> run.run(caught(program))).hasMessage("bytes");
     }
 
+    /** Each program allocates far more than the limit, and never reaches more than that. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "local s = '' for i = 1, 500 do s = s .. ('x'):rep(500) .. ',' end",
+                "for i = 1, 50 do local s = ('x'):rep(9e5) end",
+                "for i = 1, 50 do local n, s = 1, ('x'):rep(9e5) end",
+                "local function f() local s = ('x'):rep(9e5) end f() f() f()",
+                "local t = {('x'):rep(9e5)} t = nil t = ('x'):rep(9e5)",
+                "for i = 1, 1e5 do local t = {i, {}} t.self = t end",
+                "for i = 1, 1e5 do local f = function() return i end end",
+                "local s, t = ('x'):rep(4e5), {} for i = 1, 1000 do t[i] = s end for i = 1, 50 do s:sub(2) end",
+                "local t = {} for i = 1, 1e5 do t['k' .. i] = 1 t['k' .. i - 1] = nil end",
+                "for i = 1, 50 do pcall(function() local s = ('x'):rep(9e5) error(function() return #s end) end) end",
+                "for i = 1, 50 do pcall(string.gsub, ('x'):rep(3e5), 'x+', function(s) error({s .. 1}) end) end",
+                "for i = 1, 50 do for c in ('x'):rep(9e5):gmatch('x') do break end end",
+                "('x'):rep(1e5):gsub('(.)', '%1')",
+                "('x'):rep(1e5):gsub('.', function(c) return c .. c end)",
+                "local t = {} for i = 1, 16e3 do t[i] = i end table.concat(t)",
+                "local function f(n, s) if n > 0 then return f(n - 1, s:sub(2)) end end f(100, ('x'):rep(2e5))"
+            })
+    void garbageDoesNotCount(String program) {
+        run.bytesMax = 1 << 20;
+        assertThat(run.run(program + " return 'done'")).isEqualTo("done");
+    }
+
+    /** Each of ten nested calls of {@code f} holds a string of 200 KB, in another place in each program. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "local s = big() f()",
+                "local s = big() return (function() f() return s end)()",
+                "local s = box() local g = function() return s end s = nil s = {[{big()}] = 1} f()",
+                "local t = setmetatable({}, box()) f()",
+                "local i = big():gmatch('x') f()",
+                "local b = big() == f()",
+                "local b = big() < tostring((f()))",
+                "local n = setmetatable(box(), {__add = type}) + f()",
+                "local s = big() .. tostring((f()))",
+                "local s = setmetatable({}, {__concat = function(a, b) b = nil f() end}) .. (big() .. '')",
+                "local v = box()[f()]",
+                "box().k = f()",
+                "({})[big()] = f()",
+                "local a a, box().k = big():sub(1, 1), f()",
+                "local t = {k = big(), f()}",
+                "local t = {[big()] = f()}",
+                "local t = {big(), f()}",
+                "type(big(), f())",
+                "closure()(f())",
+                "(function(...) f() end)(big())",
+                "for i = (' '):rep(2e5) .. 1, f() or 0 do end",
+                "for k in next, {1, big()} do f() break end",
+                "for c in big():gmatch('x') do f() break end",
+                "for k in function(s, c) return not c and big() or nil end do k = nil f() end",
+                "local v = setmetatable({}, {__index = function(t, k) k = nil f() end})[big()]",
+                "local v = setmetatable(box(), {__index = setmetatable({}, {__index = function() f() end})}).k",
+                "setmetatable({}, {__newindex = function(t, k, v) v = nil f() end}).k = big()",
+                "xpcall(function() error(box()) end, function(e) e = nil f() end)",
+                "('ab'):gsub('.', function(c) return c == 'a' and big() or f() end)",
+                "local t = {box(), {}} table.sort(t, function(a, b) a, b, t[1], t[2] = nil f() end)"
+            })
+    void whateverARunStillHoldsCounts(String holding) {
+        String program = "local function big() return ('x'):rep(2e5) end local function box() return {big()} end"
+                + " local function closure() local s = big() return function() return s end end"
+                + " local depth, f = 0 f = function() depth = depth + 1 if depth > 10 then return end " + holding
+                + " end f() return 'done'";
+        assertThat(run.run(program)).isEqualTo("done");
+        run.bytesMax = 1 << 20;
+        run.steps = 0;
+        assertThatThrownBy(() -> run.run(program)).hasMessage("bytes");
+    }
+
+    @Test
+    void findingTheGarbageIsWork() {
+        run.bytesMax = 1 << 20;
+        run.stepsMax = 1_000_000;
+        String full = "local t = {} for i = 1, 32768 do t[i] = i end local s = ('x'):rep(39e4) ";
+        assertThatThrownBy(() -> run.run(full + "for i = 1, 1000 do s:sub(1, 2000) end"))
+                .hasMessage("steps");
+    }
+
+    @Test
+    void theCountFallsAfterACollection() {
+        assertThat(run.run("local s = ('x'):rep(1e6) local before = collectgarbage('count') s = nil collectgarbage()"
+                        + " return before > 900 and collectgarbage('count') < 10"))
+                .isEqualTo(true);
+    }
+
     @ParameterizedTest
     @ValueSource(
             strings = {

@@ -52,6 +52,11 @@ final class TestRun implements Supervisor {
     }
 
     @Override
+    public long limitBytes() {
+        return bytesMax;
+    }
+
+    @Override
     public void goesDeep() {
         if (!mayGoDeep) {
             throw new Stopped("deep");

@@ -232,12 +232,16 @@ public final class StandardLibrary {
 
     // ---- Memory ----
 
-    /** Java collects the garbage, so only {@code count} has an effect. */
+    /** Java collects the garbage. So {@code collect} only lowers the {@code count}, and the others have no effect. */
     private static Object collectGarbage(Frame frame) {
         int option = frame.get(1) == null
                 ? 0
                 : frame.option(1, "collect", "count", "step", "stop", "restart", "setpause", "setstepmul");
         return switch (option) {
+            case 0 -> {
+                frame.meter().collect();
+                yield 0.0;
+            }
             case 1 -> kibibytes(frame);
             case 2 -> true;
             default -> 0.0;

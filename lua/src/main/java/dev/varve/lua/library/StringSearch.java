@@ -83,14 +83,17 @@ final class StringSearch {
     /** {@code string.gmatch}. */
     static Builtin matches(Frame creator) {
         creator.meter().allocate(ITERATOR_BYTES);
-        PatternMatcher matcher = new PatternMatcher(creator.string(1), creator.string(2), false, creator.meter());
+        String text = creator.string(1);
+        String pattern = creator.string(2);
+        PatternMatcher matcher = new PatternMatcher(text, pattern, false, creator.meter());
         int[] from = {0};
-        return Builtin.many(frame -> {
+        Builtin iterator = Builtin.many(frame -> {
             if (matcher.find(frame, from[0])) {
                 from[0] = Math.max(matcher.end(), matcher.start() + 1);
                 addCaptures(frame, matcher, true);
             }
         });
+        return iterator.holding(ITERATOR_BYTES, text, pattern);
     }
 
     /** {@code string.gsub}. */
@@ -113,6 +116,7 @@ final class StringSearch {
             } else {
                 expand(frame, matcher, template, result);
             }
+            frame.needsOnly(result.bytes());
             count++;
             copied = matcher.end();
             from = Math.max(copied, matcher.start() + 1);

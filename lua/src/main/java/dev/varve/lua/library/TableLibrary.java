@@ -44,6 +44,7 @@ final class TableLibrary {
                         "invalid value (" + Values.type(value) + ") at index " + i + " in table for 'concat'");
             }
             text.append(part).append(i < last ? separator : "");
+            frame.needsOnly(text.bytes());
         }
         return text.build();
     }

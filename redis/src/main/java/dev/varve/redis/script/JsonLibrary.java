@@ -30,6 +30,9 @@ final class JsonLibrary {
     /** The table and the functions of an instance. */
     private static final int INSTANCE_BYTES = 2048;
 
+    /** One of these functions, with the settings that it refers to. */
+    private static final int FUNCTION_BYTES = 160;
+
     int sparseConvert = OFF;
     int sparseRatio = 2;
     int sparseSafe = 10;
@@ -47,7 +50,13 @@ final class JsonLibrary {
     private static LuaTable newInstance(Frame frame) {
         frame.meter().allocate(INSTANCE_BYTES);
         JsonLibrary settings = new JsonLibrary();
-        return fill(new LuaTable(frame.meter()), _ -> settings);
+        LuaTable instance = fill(new LuaTable(frame.meter()), _ -> settings);
+        for (int at = instance.next(LuaTable.NO_POSITION); at != LuaTable.NO_POSITION; at = instance.next(at)) {
+            if (instance.valueAt(at) instanceof Builtin function) {
+                instance.put(instance.keyAt(at), function.holding(FUNCTION_BYTES));
+            }
+        }
+        return instance;
     }
 
     private static LuaTable fill(LuaTable cjson, Function<Frame, JsonLibrary> settings) {

@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -55,6 +56,10 @@ final class Registry {
         } else if (entries.putIfAbsent(entry.function.name().toLowerCase(Locale.ROOT), entry) != null) {
             throw RedisLibrary.refusal(frame, "Function already exists in the library");
         }
+        frame.meter().keep(entry.callback);
+        frame.meter().keep(Objects.requireNonNullElse(entry.function.description(), ""));
+        frame.meter()
+                .keepBytes(Library.OBJECT_BYTES + 2L * entry.function.name().length());
     }
 
     private static Entry named(Frame frame) {

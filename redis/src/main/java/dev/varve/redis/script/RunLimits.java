@@ -3,6 +3,7 @@ package dev.varve.redis.script;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.lua.Supervisor;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.memory.Allocator;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -153,6 +154,16 @@ final class RunLimits implements Supervisor, AutoCloseable {
     }
 
     @Override
+    public long limitBytes() {
+        return scripts.memoryLimitBytes();
+    }
+
+    @Override
+    public long arrayBytes(int length) {
+        return Allocator.sizeOf(length);
+    }
+
+    @Override
     public long grant(long bytes) {
         long granted = take(bytes);
         if (granted > FREE_BYTES) { // The request holds the memory for the copies of its large arguments.
@@ -165,7 +176,7 @@ final class RunLimits implements Supervisor, AutoCloseable {
     private long take(long bytes) {
         long limit = scripts.memoryLimitBytes();
         if (bytes > limit) {
-            throw exceeded("the script would allocate more than the limit of " + limit
+            throw exceeded("the script would hold more than the limit of " + limit
                     + " bytes of memory (--script-memory-limit, and a third of the heap that --memory sets)");
         } else if (hasReserve) {
             return growReserve(bytes, limit);

@@ -83,6 +83,7 @@ final class ScriptRun {
 
     private LuaTable table(Arguments arguments, int from, int to) {
         LuaTable table = new LuaTable(meter, to - from, 0);
+        meter.keep(table);
         for (int i = from; i < to; i++) {
             meter.allocateString(arguments.bytes(i).length);
             table.put(i - from + 1, arguments.text(i));
@@ -263,6 +264,7 @@ final class ScriptRun {
         limits.needThread();
         if (logLines.size() < LOG_LINES_MAX) {
             logLines.add(ReplyConversion.line(line, meter));
+            meter.keepBytes(2L * line.length());
         }
     }
 

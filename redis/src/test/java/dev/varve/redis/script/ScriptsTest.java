@@ -225,7 +225,8 @@ class ScriptsTest {
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
             pcall(string.rep, 'x', 1e9)                                | --script-memory-limit
-            while true do redis.pcall('echo', ('x'):rep(1e5)) end      | --script-memory-limit
+            local t = {} while true do t[#t + 1] = redis.pcall('echo', ('x'):rep(1e5)) end | --script-memory-limit
+            local t while true do t = {t, cjson.new().encode} end      | --script-memory-limit
             local function f() pcall(f) end f()                        | nested more than 2000 levels
             pcall(string.find, ('a'):rep(300), ('a?'):rep(300))        | nested more than 200 levels
             pcall(cmsgpack.unpack, ('\\145'):rep(2000))                | nested more than 1000 levels
@@ -273,6 +274,20 @@ class ScriptsTest {
 
         assertThat(whileTimePasses(call, MINUTE)).contains("limit of 300000 ms (--script-time-limit)");
         assertThat(eval("return redis.call('llen', 'long')")).isEqualTo(":12000");
+    }
+
+    @Test
+    void garbageDoesNotCountButArgumentsDo() {
+        assertThat(eval("""
+                        for i = 1, 500 do redis.call('rpush', 'lines', ('x'):rep(996) .. 1000 + i) end
+                        local all = ''
+                        for _, line in ipairs(redis.call('lrange', 'lines', 0, -1)) do all = all .. line .. ',' end
+                        for i = 1, 500 do redis.call('echo', cjson.decode(cjson.encode(all:sub(1, 5e4)))) end
+                        return #all""")).isEqualTo(":500500");
+
+        String half = "x".repeat((int) (scripts.memoryLimitBytes() / 2));
+        String text = "collectgarbage() return #(ARGV[1]:sub(2) .. 'y')";
+        assertThat(submit(call(scripts, text, "0", half)).join()).contains("--script-memory-limit");
     }
 
     @Test
