@@ -60,9 +60,9 @@ class OwnedThreadTest {
         AtomicInteger rounds = new AtomicInteger();
         CompletableFuture<OwnedThread> itself = new CompletableFuture<>();
         OwnedThread thread = new OwnedThread("varve-test", () -> {
-            while (!itself.join().isStopping()) {
+            for (boolean stopping = false; !stopping; rounds.incrementAndGet()) {
                 itself.join().await(Long.MAX_VALUE);
-                rounds.incrementAndGet();
+                stopping = itself.join().isStopping(); // Before the round counts, since the test then stops the thread.
             }
         });
         itself.complete(thread);
