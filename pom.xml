@@ -38,7 +38,9 @@
   </modules>
 
   <properties>
+    <!-- The oldest Java that builds and runs Varve, and the oldest that runs `client` and `protocol`. -->
     <varve.jdk>25</varve.jdk>
+    <varve.client.jdk>21</varve.client.jdk>
     <maven.compiler.release>${varve.jdk}</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.reporting.outputEncoding>UTF-8</project.reporting.outputEncoding>
@@ -624,7 +626,9 @@
               <goal>select-jdk-toolchain</goal>
             </goals>
             <configuration>
-              <version>[${varve.jdk},26)</version>
+              <version>[${varve.jdk},)</version>
+              <!-- Maven's own JDK comes first, so that JAVA_HOME chooses among several. -->
+              <comparator>current,lts,env,version,vendor</comparator>
               <!-- Also where Maven's own JDK would do: otherwise plugins take tools such as jar from the PATH. -->
               <useJdk>Never</useJdk>
             </configuration>

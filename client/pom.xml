@@ -12,6 +12,10 @@
   <name>Varve: Client</name>
   <description>The Java client.</description>
 
+  <properties>
+    <maven.compiler.release>${varve.client.jdk}</maven.compiler.release>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.varve</groupId>

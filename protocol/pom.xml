@@ -12,6 +12,10 @@
   <name>Varve: Protocol</name>
   <description>What client and server both know of the HTTP interface.</description>
 
+  <properties>
+    <maven.compiler.release>${varve.client.jdk}</maven.compiler.release>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>tools.jackson.core</groupId>

@@ -190,10 +190,11 @@ public final class AsyncVarveClient {
     }
 
     private static <T extends @Nullable Object> CompletableFuture<T> start(Supplier<T> call) {
-        return start(call, _ -> {});
+        return start(call, unwanted -> {});
     }
 
     /** @param unwanted receives a result that comes after the future was cancelled */
+    @SuppressWarnings("FutureReturnValueIgnored") // The callback cannot fail.
     private static <T extends @Nullable Object> CompletableFuture<T> start(Supplier<T> call, Consumer<T> unwanted) {
         CompletableFuture<T> result = new CompletableFuture<>();
         Thread thread = Thread.ofVirtual().name("varve-client").unstarted(() -> {
@@ -206,7 +207,7 @@ public final class AsyncVarveClient {
                 result.completeExceptionally(failure);
             }
         });
-        var _ = result.whenComplete((_, failure) -> {
+        result.whenComplete((value, failure) -> {
             if (failure instanceof CancellationException) {
                 thread.interrupt();
             }

@@ -129,10 +129,11 @@ final class BodyTimeout<T> implements BodySubscriber<T>, Flow.Subscription {
     }
 
     /** Schedules the next check of the timeout. Called under the lock. */
+    @SuppressWarnings("FutureReturnValueIgnored") // The check reports to the body.
     private void watch(long nanos) {
         CompletableFuture<Void> due =
                 new CompletableFuture<Void>().completeOnTimeout(null, nanos, TimeUnit.NANOSECONDS);
-        var _ = due.thenRunAsync(this::check);
+        due.thenRunAsync(this::check);
         watch = due;
     }
 

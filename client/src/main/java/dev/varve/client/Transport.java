@@ -289,13 +289,14 @@ final class Transport implements AutoCloseable {
      * @param lost whether this attempt or an earlier one may have been applied
      */
     private boolean isRepeatable(Call call, VarveException failure, boolean lost) {
+        boolean wasInterrupted = failure.getCause() instanceof InterruptedException;
         return switch (failure) {
             case OverloadedException busy -> !busy.is(ErrorCode.LOG_FAILED);
-            case UnreachableException _ -> lost || servers.wereReached();
-            case OutcomeUnknownException _, InterruptedAnswerException _ ->
-                call.isRepeatable() && !(failure.getCause() instanceof InterruptedException);
+            case UnreachableException unreachable -> lost || servers.wereReached();
+            case OutcomeUnknownException unknown -> call.isRepeatable() && !wasInterrupted;
+            case InterruptedAnswerException broken -> call.isRepeatable() && !wasInterrupted;
             case RefusedException refusal -> lost && !ErrorResponses.isVarves(refusal);
-            case NotFoundException _ -> false;
+            case NotFoundException notFound -> false;
         };
     }
 

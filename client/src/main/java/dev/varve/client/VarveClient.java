@@ -142,7 +142,7 @@ public final class VarveClient implements AutoCloseable {
         try (RangeReader reader =
                 entriesWithTypes(RangeQuery.between(Keys.require(key), key).withKeysOnly())) {
             Listed found = reader.nextListed();
-            var _ = reader.nextListed(); // A response that was read to its end leaves the connection usable.
+            reader.nextListed(); // A response that was read to its end leaves the connection usable.
             return found instanceof CollectionInfo collection ? collection : null;
         }
     }

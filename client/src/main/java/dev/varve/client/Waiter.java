@@ -6,7 +6,9 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandler;
 import java.time.Duration;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 
 /** Provides time, pauses and the wait for a response, so that tests can replace them. */
@@ -14,6 +16,9 @@ interface Waiter {
 
     /** Returns a waiter with the clock of this machine. */
     static Waiter system() {
+        // On Java 21, a virtual thread that waits on a monitor keeps its carrier from the program's other threads.
+        Lock lock = new ReentrantLock();
+        Condition woken = lock.newCondition();
         return new Waiter() {
             @Override
             public long nanoTime() {
@@ -21,16 +26,26 @@ interface Waiter {
             }
 
             @Override
-            public synchronized void sleep(Duration pause, BooleanSupplier ended) throws InterruptedException {
-                long end = nanoTime() + pause.toNanos();
-                for (long left = pause.toNanos(); left > 0 && !ended.getAsBoolean(); left = end - nanoTime()) {
-                    TimeUnit.NANOSECONDS.timedWait(this, left);
+            public void sleep(Duration pause, BooleanSupplier ended) throws InterruptedException {
+                lock.lock();
+                try {
+                    long left = pause.toNanos();
+                    while (left > 0 && !ended.getAsBoolean()) {
+                        left = woken.awaitNanos(left);
+                    }
+                } finally {
+                    lock.unlock();
                 }
             }
 
             @Override
-            public synchronized void wake() {
-                notifyAll();
+            public void wake() {
+                lock.lock();
+                try {
+                    woken.signalAll();
+                } finally {
+                    lock.unlock();
+                }
             }
         };
     }

@@ -117,7 +117,7 @@ class AsyncVarveClientTest {
 
     @Test
     void anActionThatFailsEndsTheRange() {
-        CompletableFuture<String> range = client.async().forEach(RangeQuery.prefix(KEY), _ -> {
+        CompletableFuture<String> range = client.async().forEach(RangeQuery.prefix(KEY), ignored -> {
             throw new IllegalStateException("enough");
         });
         assertThatThrownBy(range::join).hasCauseInstanceOf(IllegalStateException.class);

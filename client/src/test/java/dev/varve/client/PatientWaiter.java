@@ -78,7 +78,9 @@ class PatientWaiter implements Waiter {
         boolean silent = silentUrls.contains("http://" + request.uri().getAuthority());
         HttpRequest sent = silent
                 ? request
-                : HttpRequest.newBuilder(request, (_, _) -> true).timeout(NEVER).build();
+                : HttpRequest.newBuilder(request, (name, value) -> true)
+                        .timeout(NEVER)
+                        .build();
         while (true) {
             try {
                 return system.send(http, sent, handler);

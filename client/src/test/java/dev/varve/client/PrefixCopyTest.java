@@ -71,7 +71,8 @@ class PrefixCopyTest {
         try (ScriptedServer server =
                         ScriptedServer.stalling(entries("", "7-1"), unknown, unknown, "HTTP/1.1 200 OK\r\n\r\n");
                 VarveClient client = waiter.connect(server.url());
-                PrefixCopy _ = client.copy(new byte[0])) {
+                PrefixCopy copy = client.copy(new byte[0])) {
+            assertThat(copy.entries()).isEmpty();
             server.awaitRequests(4);
             assertThat(server.requests())
                     .endsWith(

@@ -23,6 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(120)
 @Execution(ExecutionMode.CONCURRENT)
+@SuppressWarnings("FutureReturnValueIgnored") // Some watches end with their client.
 class WatchTest {
 
     private static final byte[] PREFIX = "a/".getBytes(UTF_8);
@@ -162,7 +163,7 @@ class WatchTest {
         try (ScriptedServer server = ScriptedServer.stalling("", answer("200 OK", "", "v"), answer("200 OK", "", ""));
                 VarveClient client = waiter.connect(server.url())) {
             CompletableFuture<String> reported = new CompletableFuture<>();
-            var _ = client.async().watch(PREFIX, null, changes -> reported.complete(changes.revision()));
+            client.async().watch(PREFIX, null, changes -> reported.complete(changes.revision()));
             CompletableFuture<Void> put = client.async().put(PREFIX, PREFIX);
             server.awaitRequests(1);
             client.get(PREFIX);
@@ -180,7 +181,7 @@ class WatchTest {
         try (ScriptedServer server = new ScriptedServer(full, answer("200 OK", "", ""));
                 VarveClient client =
                         waiter.connect(server.url(), ClientOptions.defaults().withRetryFor(Duration.ZERO))) {
-            CompletableFuture<Void> watch = client.async().watch(PREFIX, null, _ -> {});
+            CompletableFuture<Void> watch = client.async().watch(PREFIX, null, changes -> {});
             client.put(PREFIX, PREFIX);
             assertThatThrownBy(watch::get).hasCauseInstanceOf(OverloadedException.class);
         }
@@ -193,7 +194,7 @@ class WatchTest {
             Watch watch = client.async().watch(PREFIX, null).get();
             assertThat(watch.revision()).isEqualTo("7-1");
             CompletableFuture<String> reported = new CompletableFuture<>();
-            var _ = client.async().follow(watch, changes -> reported.complete(changes.revision()));
+            client.async().follow(watch, changes -> reported.complete(changes.revision()));
             assertThat(reported.get()).isEqualTo("7-2");
         }
     }
@@ -218,7 +219,7 @@ class WatchTest {
             Watch watch = client.watch(PREFIX, "7-1");
             FutureTask<Changes> next = new FutureTask<>(watch::next);
             Thread.startVirtualThread(next);
-            CompletableFuture<Void> future = client.async().watch(PREFIX, "7-1", _ -> {});
+            CompletableFuture<Void> future = client.async().watch(PREFIX, "7-1", changes -> {});
             server.awaitRequests(2);
             assertThat(watch.isConnected()).isTrue();
 

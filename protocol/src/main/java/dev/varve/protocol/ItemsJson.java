@@ -57,7 +57,7 @@ public final class ItemsJson {
 
     /** Reads the array of items that begins at the current token. A number stands for its text. */
     public static List<List<byte[]>> items(JsonParser parser) {
-        return items(parser, _ -> {});
+        return items(parser, length -> {});
     }
 
     /** @param counter receives the length of each string before the next one is read, and may refuse it */
