@@ -77,6 +77,13 @@ public final class Checkup {
         return new FindingsReport(found, List.of(facts), List.of());
     }
 
+    /** Checks whether the file system of an existing data directory can lose data. A starting server warns of that. */
+    public static List<Finding> ofFileSystem(ServerOptions options, Environment environment) {
+        String node = Objects.requireNonNullElse(options.nodeId(), "this server");
+        NodeFacts facts = new Machine(options, options.data(), 0, environment).measure(node, 0, new long[0]);
+        return MachineChecks.checkFileSystem(facts, new Exposure(options).onNetwork());
+    }
+
     private static Finding unwritable(String node, Path directory, IOException failure) {
         return new Finding(
                 "data-directory",

@@ -48,6 +48,23 @@ class CheckupTest {
     }
 
     @Test
+    void aStartWarnsOnlyOfAFileSystemThatCanLoseData() {
+        FaultyMachine faulty = new FaultyMachine();
+        ServerOptions options = ServerOptions.builder(Path.of(".")).build();
+        faulty.freeBytes = 1;
+        faulty.fileSystem = "ext4";
+        assertThat(Checkup.ofFileSystem(options, faulty.environment())).isEmpty();
+
+        faulty.fileSystem = "fakeowner";
+        assertThat(Checkup.ofFileSystem(options, faulty.environment()))
+                .singleElement()
+                .satisfies(finding -> {
+                    assertThat(finding.message()).contains("shared folder of a virtual machine (fakeowner)");
+                    assertThat(finding.remedy()).contains("docker run -v varve:");
+                });
+    }
+
+    @Test
     void theProbeMeasuresFsyncsAndLeavesNothing() throws IOException {
         assertThat(found()).containsExactly("fast-fsync");
         syncsTake(Duration.ofMillis(1));

@@ -9,6 +9,7 @@ import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
 import dev.varve.commands.operations.NodeLimits;
 import dev.varve.commands.operations.ValueLimits;
+import dev.varve.server.Checkup;
 import dev.varve.server.ClusterSettings;
 import dev.varve.server.ServerOptions;
 import dev.varve.server.StartupException;
@@ -407,6 +408,8 @@ public final class ServeCommand implements Callable<Integer> {
             }
             // For whatever else ends the process; closing twice does no harm.
             Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().unstarted(server::close));
+            Checkup.ofFileSystem(options, Environment.system())
+                    .forEach(risk -> console.say("Warning: " + risk.message() + " " + risk.remedy()));
             for (String line :
                     Banner.lines(server, Environment.system().wallClock().instant())) {
                 console.println(line);

@@ -30,7 +30,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.api.extension.AnnotatedElementContext;
+import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.io.TempDirFactory;
 
 /** The real server as a process of its own, and the real client. */
 class ServeProcessTest {
@@ -88,6 +91,26 @@ class ServeProcessTest {
     private static int exitCode(Process process) throws InterruptedException {
         assertThat(process.waitFor(60, TimeUnit.SECONDS)).isTrue();
         return process.exitValue();
+    }
+
+    /** Makes a temporary directory on Linux's tmpfs. */
+    static final class InMemory implements TempDirFactory {
+        @Override
+        public Path createTempDirectory(AnnotatedElementContext element, ExtensionContext context) throws IOException {
+            return Files.createTempDirectory(Path.of("/dev/shm"), "varve");
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    @EnabledOnOs(OS.LINUX)
+    void itWarnsAtItsStartIfARebootDeletesTheData(@TempDir(factory = InMemory.class) Path data) throws Exception {
+        Process server = start("--data", data.resolve("new").toString(), "--http", "127.0.0.1:0");
+        assertThat(url(server)).startsWith("http://");
+        server.destroy();
+
+        assertThat(exitCode(server)).isZero();
+        assertThat(err(0)).containsOnlyOnce("is in memory (tmpfs), so a reboot deletes it. Move the data");
     }
 
     @Test

@@ -36,7 +36,7 @@ public final class MachineChecks {
 
     private static final long OPEN_FILES_MIN = 4096;
 
-    private static final Set<String> IN_MEMORY = Set.of("tmpfs", "ramfs");
+    private static final Set<String> IN_MEMORY = Set.of("tmpfs", "ramfs", "devtmpfs", "rootfs");
     private static final Set<String> OF_CONTAINERS = Set.of("overlay", "aufs", "fuse.fuse-overlayfs");
     private static final Set<String> REMOTE = Set.of(
             "nfs",
@@ -45,12 +45,19 @@ public final class MachineChecks {
             "smb3",
             "smbfs",
             "afs",
+            "afpfs",
+            "webdav",
             "ceph",
             "lustre",
             "fuse.glusterfs",
             "fuse.sshfs",
             "fuse.s3fs");
-    private static final Set<String> UNFIT = Set.of("9p", "virtiofs", "vboxsf", "vfat", "msdos", "exfat");
+
+    /** Folders that a host shares with a virtual machine. Docker Desktop shows them as {@code fakeowner}. */
+    private static final Set<String> SHARED =
+            Set.of("9p", "virtiofs", "fakeowner", "fuse.grpcfuse", "vboxsf", "prl_fs", "fuse.vmhgfs-fuse", "drvfs");
+
+    private static final Set<String> UNFIT = Set.of("vfat", "msdos", "exfat", "macfuse", "osxfuse");
 
     private final NodeFacts facts;
     private final String node;
@@ -79,6 +86,13 @@ public final class MachineChecks {
         return checks.found;
     }
 
+    /** Checks only the type of the file system. */
+    public static List<Finding> checkFileSystem(NodeFacts facts, boolean onNetwork) {
+        MachineChecks checks = new MachineChecks(facts, onNetwork);
+        checks.fileSystem();
+        return checks.found;
+    }
+
     private void add(String id, Severity severity, String message, String remedy) {
         found.add(new Finding(id, severity, node, message, remedy));
     }
@@ -103,6 +117,14 @@ public final class MachineChecks {
                     WARNING,
                     place + " is on a network file system (" + kind + "), where locks and fsync can fail unnoticed.",
                     local);
+        } else if (SHARED.contains(kind)) {
+            add(
+                    "file-system",
+                    risk,
+                    place + " is a shared folder of a virtual machine (" + kind
+                            + "), which may lose data in a power cut.",
+                    "Move the data to the virtual machine's own disk, or to a Docker volume as with 'docker run -v varve:"
+                            + facts.directory() + "'.");
         } else if (UNFIT.contains(kind) || kind.startsWith("fuse")) {
             add("file-system", risk, place + " is on " + kind + ", which may lose data in a power cut.", local);
         }

@@ -105,7 +105,8 @@ class ChecksTest {
 
     @Test
     void aDeveloperMayUseAFileSystemThatLosesData() {
-        for (String kind : List.of("tmpfs", "overlay", "fuse.grpcfuse", "virtiofs")) {
+        for (String kind :
+                List.of("tmpfs", "overlay", "fuse.grpcfuse", "virtiofs", "fakeowner", "prl_fs", "drvfs", "macfuse")) {
             assertThat(onNetwork(node -> node.fileSystem = kind)).containsExactly("warning file-system a");
             assertThat(onLoopback(node -> node.fileSystem = kind)).containsExactly("note file-system a");
         }
