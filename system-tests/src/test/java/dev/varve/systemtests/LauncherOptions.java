@@ -16,8 +16,8 @@ public final class LauncherOptions {
             source ../packaging/varve
             class_path() { classpath= boot=(); }
             exec() { printf '%s\\n' "${@:2}"; env | grep '^MALLOC_'; }
-            dist=/dev/null jdk=
-            launch "$@"
+            dist=/dev/null jdk=$1
+            launch "${@:2}"
             """;
 
     private LauncherOptions() {}
@@ -38,7 +38,7 @@ public final class LauncherOptions {
     }
 
     private static List<String> printed(List<String> arguments) {
-        List<String> command = new ArrayList<>(List.of("bash", "-c", SCRIPT, "bash"));
+        List<String> command = new ArrayList<>(List.of("bash", "-c", SCRIPT, "bash", System.getProperty("java.home")));
         command.addAll(arguments);
         try {
             Process bash = new ProcessBuilder(command).redirectErrorStream(true).start();

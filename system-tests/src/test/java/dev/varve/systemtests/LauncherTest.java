@@ -19,6 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The launcher, with a build that is there already and a JVM that only shows its arguments. */
 class LauncherTest {
@@ -31,6 +32,7 @@ class LauncherTest {
 
     @BeforeEach
     void build() throws IOException {
+        directory = directory.toRealPath(); // On macOS it lies behind a symbolic link.
         root = Files.createDirectories(directory.resolve("clone"));
         error = directory.resolve("error");
         Files.copy(Path.of("..", "varve"), root.resolve("varve"));
@@ -38,6 +40,7 @@ class LauncherTest {
         Files.writeString(
                 Files.createDirectory(root.resolve("packaging")).resolve("varve"),
                 Files.readString(Path.of("..", "packaging", "varve"))
+                        .replace("getconf PAGESIZE", "cat '" + directory.resolve("page-size") + "'")
                         .replace("PROC=/proc", "PROC='" + directory.resolve("proc") + "'")
                         .replace("CGROUPS=/sys/fs/cgroup", "CGROUPS='" + directory.resolve("cgroup") + "'"));
         Files.writeString(root.resolve("pom.xml"), "");
@@ -101,6 +104,16 @@ class LauncherTest {
         assertThat(heap(Map.of(), "server", "--memory=8MiB", "--max-value-bytes=1MiB", "--max-batch-bytes", "1MiB"))
                 .as("what a JVM needs to start")
                 .isEqualTo("-Xmx32m");
+    }
+
+    /** The JVM would round the heap up to 512 pages. */
+    @ParameterizedTest
+    @CsvSource({"4096, -Xmx150m", "16384, -Xmx144m", "65536, -Xmx128m"})
+    void largePagesDoNotLiftTheHeapAboveItsShare(String pageBytes, String heap) throws Exception {
+        describe("page-size", pageBytes);
+
+        assertThat(heap(Map.of(), "server", "--memory=400MiB")).isEqualTo(heap);
+        assertThat(heap(Map.of(), "server", "--memory=1GiB")).isEqualTo("-Xmx384m");
     }
 
     /** Four puts of 8 MB at once do not fit into 48 MiB. */
@@ -255,10 +268,34 @@ class LauncherTest {
         assertThat(launch(Map.of("VARVE_JAVA_OPTS", "-XX:-UseTransparentHugePages"), "server"))
                 .containsSubsequence(option, "-XX:-UseTransparentHugePages");
 
+        for (long mebibytes : List.of(512, 32, 2)) {
+            describe("hpage_pmd_size", Long.toString(mebibytes << 20));
+            assertThat(launch(Map.of(), "server", "--memory=1GiB").contains(option))
+                    .as("huge pages of %d MiB", mebibytes)
+                    .isEqualTo(mebibytes == 2);
+        }
+
         beInContainer(1024);
         assertThat(launch(Map.of(), "server")).contains(option);
         beInContainer(1023);
         assertThat(launch(Map.of(), "server")).doesNotContain(option);
+    }
+
+    /** A JVM warns of an option with an old name, and does not start with an unknown one. */
+    @ParameterizedTest
+    @CsvSource({
+        "25.0.3, InitiatingHeapOccupancyPercent, false",
+        "26, InitiatingHeapOccupancyPercent, false",
+        "27.0.1, G1IHOP, false",
+        "99-ea, G1IHOP, true"
+    })
+    void theOptionsFitTheVersionOfTheJdk(String version, String marking, boolean untested) throws Exception {
+        describe("jdk/release", "JAVA_VERSION=\"" + version + "\"");
+
+        List<String> options = launch(Map.of(), "server");
+
+        assertThat(options).filteredOn(option -> option.endsWith("=55")).containsExactly("-XX:" + marking + "=55");
+        assertThat(options.contains("-XX:+IgnoreUnrecognizedVMOptions")).isEqualTo(untested);
     }
 
     /** The nodes of {@code dev-cluster} get the options of its JVM, and would compete for the processors. */
@@ -456,6 +493,21 @@ class LauncherTest {
             assertThat(root.resolve(launcher))
                     .content()
                     .doesNotContainPattern("(readonly|local|declare)( -\\w+)* \\w+=\\([^)]*(?<!\\$)\\{[^})]*,");
+        }
+    }
+
+    /** A newer bash accepts these even in its mode for 3.2. */
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "\\b(mapfile|readarray|coproc|globstar|lastpipe|EPOCHSECONDS|EPOCHREALTIME)\\b",
+                "\\b(declare|local|readonly) -\\w*[Agnlu]|\\bwait -n|\\[\\[ (! )?-v |\\bread( -\\w+)* -[Ni]",
+                "\\$\\{\\w+(\\[[^]]*])?([,^]|@[A-Za-z])|\\$\\{\\w+\\[-\\d|%\\([^)]*\\)T",
+                "&>>|\\|&|;;?&|\\{\\w+}[<>]"
+            })
+    void theLaunchersUseNothingThatCameAfterBash32(String newer) throws Exception {
+        for (String launcher : List.of("varve", "packaging/varve")) {
+            assertThat(root.resolve(launcher)).content().doesNotContainPattern(newer);
         }
     }
 
