@@ -78,6 +78,8 @@
               <includeSystemScope>false</includeSystemScope>
               <!-- A random number, by which two builds would differ. -->
               <includeBomSerialNumber>false</includeBomSerialNumber>
+              <!-- Licences.java moves the texts into THIRD-PARTY.txt. -->
+              <includeLicenseText>true</includeLicenseText>
               <outputFormat>json</outputFormat>
               <outputName>sbom</outputName>
               <skipAttach>true</skipAttach>
