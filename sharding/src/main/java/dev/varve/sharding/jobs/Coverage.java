@@ -57,6 +57,9 @@ final class Coverage {
             return List.of();
         } else if (shard == null) {
             return List.of(KeyRange.all());
+        } else if (catalogue.isGone(order.shard()) && !shard.isRetired()) {
+            // Its unapplied log may have a merge with any neighbour, or a decision that any shard waits for.
+            return List.of(KeyRange.all());
         } else if (own == null) { // A closed replica may be from before any split.
             return Stream.concat(
                             Stream.of(shard.lastRange()),

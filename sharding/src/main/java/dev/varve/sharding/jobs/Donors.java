@@ -1,6 +1,7 @@
 package dev.varve.sharding.jobs;
 
 import dev.varve.commands.shards.Descriptor;
+import dev.varve.commands.shards.Merge;
 import dev.varve.replication.node.Survivor;
 import dev.varve.storage.KeyRange;
 import java.util.ArrayList;
@@ -37,6 +38,14 @@ final class Donors {
     void add(Survivor replica) {
         long rank = 2L * replica.descriptor().id();
         offer(replica.last().lastRange(), replica, rank);
+        Merge merge = replica.last().mergedInto();
+        for (Descriptor.Child child : replica.last().children()) { // Each split ends the writes of other keys.
+            if (replica.unappliedChildren().contains(child.id())
+                    && replica.descriptor().has(child.range())
+                    && (merge == null || merge.merged() != child.id())) {
+                offer(child.range(), replica, rank);
+            }
+        }
         offer(replica.descriptor().lastRange(), replica, rank);
     }
 

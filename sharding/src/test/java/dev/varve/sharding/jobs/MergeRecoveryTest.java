@@ -454,6 +454,35 @@ class MergeRecoveryTest {
     }
 
     @Test
+    void aGoneTargetThatHasNotAppliedItsDecisionStaysUntilTheKeysOfItsSourceAreServed() {
+        Descriptor left = MERGED.split(bytes("t"), 4, THREE);
+        replaceAllBy(left, child(left));
+        scene.add("a:1", 1).descriptor = LOWER; // The rest of its log has the only copy of the keys of shard 4.
+        scene.add("b:1", 2).descriptor = SOURCE;
+        scene.group(left, THREE);
+        assertThat(passesGuard(new Order.Delete("a", 1, "a:1"))).isFalse();
+
+        scene.group(child(left), THREE);
+        assertThat(passesGuard(new Order.Delete("a", 1, "a:1"))).isTrue();
+
+        lose(3);
+        Descriptor narrow = left.split(bytes("g"), 5, THREE);
+        scene.group(child(narrow), THREE);
+        scene.write(new Catalogue.Listed(narrow, THREE), new Catalogue.Listed(child(narrow), THREE));
+        assertThat(passesGuard(new Order.Delete("b", 2, "b:1")))
+                .as("a replica that has applied its merge waits only for its own keys")
+                .isTrue();
+    }
+
+    @Test
+    void aDonorGivesTheWritesBetweenTwoUnappliedSplitsToo() {
+        Descriptor twice = LOWER.split(bytes("g"), 3, THREE);
+        replaceAllBy(
+                twice.mergeWith(child(twice), 4).first().mergeWith(UPPER, 5).first());
+        assertThat(recoverAll(Map.of(1, on("a", FIRST, twice)))).isEqualTo(Map.of("", 1, "g", 1, "m", 1));
+    }
+
+    @Test
     void aDonorGivesTheWritesAfterAnUnappliedSplitToo() {
         replaceAllBy(MERGED);
         assertThat(recoverAll(Map.of(1, on("a", FIRST, LOWER)))).isEqualTo(Map.of("", 1, "m", 1));
