@@ -35,13 +35,17 @@ const describe = ({ id, zone, replicas, roomBytes }) =>
 
 /**
  * The nodes that can take a replica. The best is first: it adds a zone, and has the fewest replicas.
- * @param {Shard} shard @param {string} from @param {ShardNode[]} nodes
+ * A repair may take the places of retired replicas.
+ * @param {Shard} shard @param {string} from @param {Shards} status
  */
-export function targets(shard, from, nodes) {
-  const has = (/** @type {ShardNode} */ node) => shard.replicas.some((replica) => replica.node === node.id);
+export function targets(shard, from, { nodes, replicas, retired = [] }) {
+  const has = (/** @type {ShardNode} */ node, of = shard) => of.replicas.some((replica) => replica.node === node.id);
+  const repairs = shard.replicas.filter(({ state }) => state === 'leader' || state === 'follower').length < replicas;
+  const taken = (/** @type {ShardNode} */ node) =>
+    node.replicas - (repairs ? retired.filter((old) => has(node, old)).length : 0);
   const zones = nodes.filter((node) => node.zone && has(node) && node.id !== from).map((node) => node.zone);
   return nodes.filter((node) => node.answers && !node.draining && !has(node))
-    .filter((node) => node.replicas < node.replicaLimit && node.roomBytes > shard.sizeBytes)
+    .filter((node) => taken(node) < node.replicaLimit && node.roomBytes > shard.sizeBytes)
     .sort((a, b) => +zones.includes(a.zone) - +zones.includes(b.zone) || a.replicas - b.replicas);
 }
 
@@ -126,7 +130,7 @@ export class Actions {
     return this.#button(node ? `Move ${subject}` : 'Move', node ? `from ${node}` : subject, () => {
       const sources = shard.replicas.filter(({ state }) => state !== 'leaving')
         .sort((a, b) => +(b.node === source) - +(a.node === source));
-      const free = targets(shard, sources[0].node, this.status.nodes);
+      const free = targets(shard, sources[0].node, this.status);
       const from = select([...sources.map((replica) => [replica.node, `${replica.node} (${replica.state})`]),
         ['', 'No node: add a replica']]);
       const to = select([...free.map((each) => [each.id, describe(each)]), ['', 'No node: remove the replica']]);

@@ -68,8 +68,8 @@ const silentShare = (nodes) => nodes.filter((node) => !node.answers).length / no
 const isRootDown = ({ nodes }) => silentShare(nodes.filter((node) => node.votes)) >= 1 / 2;
 
 /** Whether the balancer finds a node for a further replica. @param {Shard} shard @param {Shards} status */
-const hasTarget = (shard, { nodes }) =>
-  targets(shard, '', nodes).some((node) => node.roomBytes - shard.sizeBytes >= FREE_SHARE * node.diskBytes);
+const hasTarget = (shard, status) =>
+  targets(shard, '', status).some((node) => node.roomBytes - shard.sizeBytes >= FREE_SHARE * node.diskBytes);
 
 /**
  * Says when the balancer replaces the replicas of a silent node, by the rule of ShardChecks.java.
@@ -95,7 +95,7 @@ function silent(node, actions) {
   const hit = status.shards.filter((shard) => members(shard, status.jobs).some((each) => each.node === node.id));
   if (node.answers || hit.length === 0) return [];
   const led = hit.filter((shard) => shard.leader);
-  const placeable = led.filter((shard) => targets(shard, node.id, status.nodes).length > 0);
+  const placeable = led.filter((shard) => targets(shard, node.id, status).length > 0);
   const movable = placeable.filter((shard) => !hasJob(shard, status));
   const fragile = led.some((shard) => spareReplicas(shard, status.jobs) <= 0);
   return [{ key: `silent ${node.id}`, tone: 'warn',
