@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -72,24 +73,53 @@ final class Outcomes {
      * @throws StoreException if one has not. The home must stay then
      */
     void deliver(Collection<Survivor> replicas, Deadline deadline) {
+        requireReadable(replicas, this::knowsDecisions);
         Map<Integer, List<Decision>> byShard = new TreeMap<>();
         for (Decision decision : decisionsIn(replicas)) {
             recipients(decision)
                     .forEach(shard -> byShard.computeIfAbsent(shard, _ -> new ArrayList<>())
                             .add(decision));
         }
-        byShard.forEach((shard, decisions) -> {
-            for (int from = 0; from < decisions.size(); from += BATCH) {
-                List<Decision> batch = decisions.subList(from, Math.min(decisions.size(), from + BATCH));
-                Backoff backoff = new Backoff(peers.in(Math.min(FINISH_MILLIS, deadline.leftMillis() / 2)));
-                while (!finish(shard, batch)) {
-                    backoff.pauseOrThrow(RequestCheck.invalid(
-                            "shard " + batch.getFirst().row().attempt().home() + " has decided a write that shard "
-                                    + shard + " may have yet to finish, and that shard does not confirm it",
-                            "Start or recover shard " + shard + " first"));
-                }
+        // A participant without a leader must not keep the keys of the others locked.
+        StoreException refusal = null;
+        for (Map.Entry<Integer, List<Decision>> each : byShard.entrySet()) {
+            try {
+                finishAll(each.getKey(), each.getValue(), deadline);
+            } catch (StoreException e) {
+                refusal = refusal == null ? e : refusal;
             }
-        });
+        }
+        if (refusal != null) {
+            throw refusal;
+        }
+    }
+
+    /** Refuses to give up a home whose latest log is only on nodes that are too old to list its decisions. */
+    static void requireReadable(Collection<Survivor> replicas, Predicate<String> knowsDecisions) {
+        replicas.stream()
+                .filter(Survivor::runs)
+                .max(Survivor.BY_LOG.thenComparing(replica -> knowsDecisions.test(replica.node())))
+                .filter(best -> !knowsDecisions.test(best.node()))
+                .ifPresent(best -> {
+                    throw RequestCheck.invalid(
+                            "node '" + best.node() + "' has the latest replica of shard "
+                                    + best.descriptor().id()
+                                    + ", and its version cannot say which writes across shards that shard has decided",
+                            "Upgrade that node, and try again");
+                });
+    }
+
+    private void finishAll(int shard, List<Decision> decisions, Deadline deadline) {
+        for (int from = 0; from < decisions.size(); from += BATCH) {
+            List<Decision> batch = decisions.subList(from, Math.min(decisions.size(), from + BATCH));
+            Backoff backoff = new Backoff(peers.in(Math.min(FINISH_MILLIS, deadline.leftMillis() / 2)));
+            while (!finish(shard, batch)) {
+                backoff.pauseOrThrow(RequestCheck.invalid(
+                        "shard " + batch.getFirst().row().attempt().home() + " has decided a write that shard " + shard
+                                + " may have yet to finish, and that shard does not confirm it",
+                        "Start or recover shard " + shard + " first"));
+            }
+        }
     }
 
     /** A retired shard gets no leader if it lacks its merge, and otherwise has no prepared row. */
