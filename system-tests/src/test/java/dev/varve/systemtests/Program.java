@@ -57,6 +57,9 @@ public final class Program {
                 "--sun-misc-unsafe-memory-access=allow",
                 "-XX:+UseG1GC",
                 "-XX:+ExitOnOutOfMemoryError"));
+        if (Boolean.getBoolean("varve.test.portable")) {
+            command.add("-Dvarve.test.portable=true");
+        }
         command.addAll(jvmOptions);
         command.addAll(List.of("-cp", String.join(File.pathSeparator, CLASS_PATH), "dev.varve.cli.Main"));
         command.addAll(arguments);

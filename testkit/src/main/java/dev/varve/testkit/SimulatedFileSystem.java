@@ -32,6 +32,8 @@ public final class SimulatedFileSystem implements FileSystem {
     /** The free space that {@link #usableBytes} reports for a disk without a limit. */
     public static final long UNBOUNDED = 1L << 40;
 
+    private static final Path ROOT = Path.of("/");
+
     private final SimulatedDisk disk;
     private final FaultPlan faults = new FaultPlan();
     private final Map<CallKind, Long> counts = new EnumMap<>(CallKind.class);
@@ -245,8 +247,11 @@ public final class SimulatedFileSystem implements FileSystem {
         });
     }
 
+    /** Leaves out the drive on Windows, so that the result equals the path that a test has written. */
     private static Path absolute(Path path) {
-        return path.toAbsolutePath().normalize();
+        Path absolute = path.toAbsolutePath().normalize();
+        Path root = absolute.getRoot();
+        return root == null || root.equals(ROOT) ? absolute : ROOT.resolve(root.relativize(absolute));
     }
 
     /** The effect of a call. */

@@ -165,7 +165,7 @@ class CheckpointTest {
             assertThatThrownBy(() -> store.checkpoint(COPY))
                     .isInstanceOfSatisfying(
                             StoreException.class, e -> assertThat(e.kind()).isEqualTo(Kind.UNUSABLE_DIRECTORY))
-                    .hasMessageContaining("/copies/copy is not empty");
+                    .hasMessageContaining(COPY + " is not empty");
             assertThat(machine.files().list(COPIES)).containsExactly("copy");
             machine.files().delete(COPY.resolve("letter"));
             store.checkpoint(COPY);
@@ -374,7 +374,8 @@ class CheckpointTest {
         try (Stream<Path> files = Files.list(copy)) {
             assertThat(files.filter(file -> {
                         try {
-                            return (int) Files.getAttribute(file, "unix:nlink") == 2;
+                            Path own = directory.resolve(file.getFileName());
+                            return Files.exists(own) && Files.isSameFile(file, own);
                         } catch (IOException e) {
                             throw new AssertionError(e);
                         }

@@ -2,6 +2,7 @@ package dev.varve.storage.io;
 
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
+import static java.util.Objects.requireNonNull;
 
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;
@@ -16,14 +17,16 @@ final class MacClock {
     /** On macOS this clock continues during sleep. Java's own clock is {@code CLOCK_UPTIME_RAW}, which stops. */
     private static final int CLOCK_MONOTONIC_RAW = 4;
 
-    private static final @Nullable MethodHandle CLOCK_GETTIME = link();
+    private static final boolean MAC = System.getProperty("os.name").startsWith("Mac");
+
+    /** Linked on first use, so not on other systems. */
+    private static final class Library {
+        private static final @Nullable MethodHandle CLOCK_GETTIME = link();
+    }
 
     private MacClock() {}
 
     private static @Nullable MethodHandle link() {
-        if (!System.getProperty("os.name").startsWith("Mac")) {
-            return null;
-        }
         try {
             Linker linker = Linker.nativeLinker();
             return linker.downcallHandle(
@@ -36,16 +39,13 @@ final class MacClock {
 
     /** Returns whether this is macOS, and the JVM may call its C library. */
     static boolean isAvailable() {
-        return CLOCK_GETTIME != null;
+        return MAC && Library.CLOCK_GETTIME != null;
     }
 
     /** Reads the clock into a {@code struct timespec}, which the caller keeps alive. */
     static void read(MemorySegment time) {
-        if (CLOCK_GETTIME == null) {
-            throw new IllegalStateException("this system has no clock of macOS");
-        }
         try {
-            var _ = (int) CLOCK_GETTIME.invokeExact(CLOCK_MONOTONIC_RAW, time.address());
+            var _ = (int) requireNonNull(Library.CLOCK_GETTIME).invokeExact(CLOCK_MONOTONIC_RAW, time.address());
         } catch (Throwable e) {
             throw new IllegalStateException(e); // The call itself throws nothing.
         }

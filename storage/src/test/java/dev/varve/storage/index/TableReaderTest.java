@@ -242,7 +242,8 @@ class TableReaderTest {
             TableReader table = table(rows);
             assertThat(table.cursor().seek(null)).isTrue();
             tables.add(table);
-            Files.delete(directory.resolve(NAME.toString())); // It stays open, and the next one has the same name.
+            // It stays open, and the next one has the same name. Windows may keep the name of a deleted open file.
+            Files.move(directory.resolve(NAME.toString()), directory.resolve("table" + tables.size()));
         }
         Random random = new Random(5);
         IndexCursor cursor = tables.getFirst().cursor();

@@ -29,6 +29,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.DisabledOnOs;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
@@ -280,6 +281,7 @@ class DiskFileSystemTest {
     }
 
     @Test
+    @DisabledOnOs(value = OS.WINDOWS, disabledReason = "the error depends on the version of Windows")
     void aFileIsNoDirectoryToList() throws IOException {
         file("f", "").close();
         assertThatThrownBy(() -> files.list(path("f"))).isInstanceOf(NotDirectoryException.class);
@@ -361,8 +363,10 @@ class DiskFileSystemTest {
         DiskFileSystem channels = DiskFileSystem.byChannels();
         try (AutoCloseable held = channels.lock(path("LOCK"))) {
             assertThat(held).isNotNull();
-            Files.createSymbolicLink(path("link"), path("LOCK"));
-            assertThatThrownBy(() -> channels.lock(path("link"))).isInstanceOf(FileSystem.LockedException.class);
+            Path other = OS.WINDOWS.isCurrentOs() // A symbolic link needs a privilege there.
+                    ? path("lock")
+                    : Files.createSymbolicLink(path("link"), path("LOCK"));
+            assertThatThrownBy(() -> channels.lock(other)).isInstanceOf(FileSystem.LockedException.class);
             assertThat(answer(otherProgram())).isEqualTo("refused");
         }
     }
@@ -386,6 +390,7 @@ class DiskFileSystemTest {
     }
 
     @Test
+    @DisabledOnOs(value = OS.WINDOWS, disabledReason = "a long name counts as a missing directory")
     void aLinkThatTheSystemRefusesIsNoFailureWhateverItsWords() throws IOException {
         file("f", "").close();
         assertThat(files.link(path("f"), path("too long ".repeat(100)))).isFalse();
