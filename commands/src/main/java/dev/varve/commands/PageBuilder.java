@@ -176,11 +176,13 @@ final class PageBuilder {
         return scannedBytes;
     }
 
+    /** Returns the changes. This is the last call but for {@link #scannedBytes}. */
     Slice finish() {
         FrameEncoder frames = new FrameEncoder(changes.isEmpty() ? 0 : Math.toIntExact(logBytes + scannedBytes));
         ranges.forEach(each -> Slices.addRangeDelete(frames, each.keyspace, each.range));
         changes.forEach((indexKey, change) ->
                 add(frames, IndexKey.keyspace(indexKey), IndexKey.key(indexKey, indexKey.length), change));
+        changes.clear(); // A large value would be in memory three times.
         return Slice.of(frames, false);
     }
 

@@ -44,7 +44,7 @@ public final class RangeCopy {
                     throw new InterruptedIOException("interrupted");
                 }
                 PageBuilder page = new PageBuilder(keys, Integer.MAX_VALUE);
-                at = new Position(revision, 0, SourcePages.scan(source, page, at.cursor(), revision));
+                at = new Position(revision, 0, SourcePages.scan(source, page, at.cursor(), revision, _ -> {}));
                 FrameEncoder puts = puts(page.finish(), needed >= ClusterLevel.VERSION_0_5);
                 if (puts.frames() > 0) {
                     target.amend(puts);

@@ -15,7 +15,9 @@ import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
+import java.util.function.IntConsumer;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Reads the pages of a merge from one replica of the source. A page first has the log after the target's position. If
@@ -45,6 +47,15 @@ public final class SourcePages {
      * @param epoch the epoch of the replica
      */
     public PageReply read(PageRequest request, int epoch) throws IOException {
+        return read(request, epoch, _ -> {});
+    }
+
+    /**
+     * Like the other method.
+     *
+     * @param reserve gets the size of a record or a long value before that is read. The page holds it twice
+     */
+    public PageReply read(PageRequest request, int epoch, IntConsumer reserve) throws IOException {
         MergePlan plan = request.plan();
         long revision = state.openSnapshot();
         try {
@@ -56,7 +67,7 @@ public final class SourcePages {
                     || revision < request.neededRevision()) {
                 return new PageReply.Unavailable("a replica of shard " + own.id() + " lags");
             }
-            return read(request.position(), own.range(), revision);
+            return read(request.position(), own.range(), revision, reserve);
         } catch (LogCompactedException e) {
             return new PageReply.Compacted();
         } finally {
@@ -64,12 +75,14 @@ public final class SourcePages {
         }
     }
 
-    private PageReply read(Position from, KeyRange range, long revision) throws IOException {
+    private PageReply read(Position from, KeyRange range, long revision, IntConsumer reserve) throws IOException {
         PageBuilder page = new PageBuilder(range, batchBytesMax);
-        Position next = from.revision() == 0 ? new Position(revision, 0, from.cursor()) : readLog(page, from, revision);
+        Position next = from.revision() == 0
+                ? new Position(revision, 0, from.cursor())
+                : readLog(page, from, revision, reserve);
         boolean hasLog = next.revision() == revision;
         if (hasLog && !page.isFull()) {
-            next = new Position(revision, 0, scan(state, page, from.cursor(), revision));
+            next = new Position(revision, 0, scan(state, page, from.cursor(), revision, reserve));
         }
         PageReply.Needs needs = new PageReply.Needs(
                 state.clusterLevel(),
@@ -78,16 +91,16 @@ public final class SourcePages {
         return new PageReply.Page(page.finish(), next, hasLog && next.isScanned(), page.scannedBytes(), needs);
     }
 
-    private Position readLog(PageBuilder page, Position from, long revision) throws IOException {
+    private Position readLog(PageBuilder page, Position from, long revision, IntConsumer reserve) throws IOException {
         Position reached = from;
         try (AppliedWrites.Reader log = state.writes().reader(from.revision())) {
             if (from.part() != 0) {
-                var _ = log.nextRecord(_ -> {});
+                var _ = nextRecord(log, reserve, _ -> {});
                 log.skipTo(from.part());
             }
             while (reached.revision() < revision
                     && !page.isFull()
-                    && log.nextRecord(frame -> page.read(frame, log.revision() + 1))
+                    && nextRecord(log, reserve, frame -> page.read(frame, log.revision() + 1))
                     && page.addRecord()) {
                 reached = new Position(log.revision(), log.nextPart(), from.cursor());
             }
@@ -95,11 +108,27 @@ public final class SourcePages {
         return reached;
     }
 
+    /** The first part of a large write is found only while it is read, so its frames are reported too. */
+    private static boolean nextRecord(AppliedWrites.Reader log, IntConsumer reserve, AppliedWrites.Sink sink)
+            throws IOException {
+        reserve.accept(log.bytesAhead());
+        return log.nextRecord(frame -> {
+            reserve.accept(frame.length());
+            sink.change(frame);
+        });
+    }
+
+    private static @Nullable RangeItem next(RangeReader items, IntConsumer reserve) throws IOException {
+        reserve.accept(items.longValueAhead());
+        return items.next();
+    }
+
     /** Returns the next cursor. */
-    static byte[] scan(StateMachine state, PageBuilder page, byte[] cursor, long revision) throws IOException {
+    static byte[] scan(StateMachine state, PageBuilder page, byte[] cursor, long revision, IntConsumer reserve)
+            throws IOException {
         for (KeyRange section : page.unscanned(cursor, state.log().clock().steadyMicros())) {
             try (RangeReader items = state.range(section.start(), section.end(), true, revision)) {
-                for (RangeItem item = items.next(); item != null; item = items.next()) {
+                for (RangeItem item = next(items, reserve); item != null; item = next(items, reserve)) {
                     IndexEntry entry = item.entry();
                     PageBuilder.Change put = new PageBuilder.Change(
                             item.value(), entry.deadlineMicros(), entry.marks(), entry.reportedRevision());

@@ -35,6 +35,7 @@ import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.Arrays;
 import java.util.HashSet;
+import java.util.IntSummaryStatistics;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -135,7 +136,11 @@ class SourcePagesTest {
 
         /** Applies the next page as one write. Returns whether the copy is current. */
         boolean pull() throws IOException {
-            Page page = Page.decode(((Page) pages.read(new PageRequest(PLAN, position, 0), 1)).encode());
+            IntSummaryStatistics reserved = new IntSummaryStatistics();
+            Page page = Page.decode(((Page) pages.read(new PageRequest(PLAN, position, 0), 1, reserved)).encode());
+            if (page.scannedBytes() == 0 && page.changes().frames().length > VALUE_BYTES) {
+                assertThat(reserved.getMax()).as("for a record of the log").isGreaterThan(VALUE_BYTES);
+            }
             assertThat(page.changes().frames().length).isLessThan(BATCH_BYTES + VALUE_BYTES + 1000);
             assertThat(page.needs()).isEqualTo(new PageReply.Needs(store.state().clusterLevel(), 5, 7));
             ByteBuffer frames = ByteBuffer.wrap(page.changes().frames());

@@ -17,9 +17,18 @@ public sealed interface PageReply {
 
         /** Returns the bytes for a message. */
         public byte[] encode() {
+            byte[] head = head();
+            return ByteBuffer.allocate(head.length + changes.frames().length)
+                    .put(head)
+                    .put(changes.frames())
+                    .array();
+        }
+
+        /** Returns the bytes that precede the frames of the changes. */
+        public byte[] head() {
             RowWriter out = next.write(new RowWriter()).u8(isCurrent ? 1 : 0).i64(scannedBytes);
             out.i32(needs.level).i64(needs.expiryMicros).i64(needs.usersRevision);
-            return out.bytes(changes.frames()).finish();
+            return out.i32(changes.frames().length).finish();
         }
 
         /**
@@ -28,7 +37,12 @@ public sealed interface PageReply {
          * @throws dev.varve.storage.StoreException of kind {@code CORRUPTION} if the bytes are no page
          */
         public static Page decode(byte[] bytes) {
-            return RowReader.decode("the page of a merge", ByteBuffer.wrap(bytes), Page::read);
+            return decode(ByteBuffer.wrap(bytes));
+        }
+
+        /** Like the other method, for a slice of a message. */
+        public static Page decode(ByteBuffer bytes) {
+            return RowReader.decode("the page of a merge", bytes, Page::read);
         }
 
         private static Page read(RowReader in) {

@@ -63,14 +63,7 @@ public record Slice(byte[] frames, boolean shrinks) {
     public static void copy(FrameCursor frame, FrameEncoder write) {
         boolean first = write.frames() == 0;
         if (frame.kind() == FrameKind.PUT) {
-            write.put(
-                    first,
-                    frame.keyspace(),
-                    frame.key(),
-                    frame.value(),
-                    frame.deadlineMicros(),
-                    frame.marks(),
-                    frame.origin());
+            write.put(first, frame);
         } else {
             write.add(frame.kind(), first, frame.keyspace(), frame.key(), frame.value(), frame.deadlineMicros());
         }

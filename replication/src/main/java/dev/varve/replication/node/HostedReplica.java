@@ -105,7 +105,7 @@ final class HostedReplica extends ReplicatedStore implements ShardStatuses.Group
                 this::copyLevel);
         raft().takeLevelFrom(() -> root.replica().level());
         this.voters = new VoterChange(raft(), transport, peers().statuses(), store.nodeId());
-        this.pages = new MergePages(this, host.peers(), catchUpRate());
+        this.pages = new MergePages(this, host.peers(), host.timers(), catchUpRate());
         transport.handle(MergePages.PAGE.number(), MergePages.PAGE.handledBy(pages::answer));
         this.parent = parentOf(store.state());
         users.answer(transport, requests(), () -> leadingTerm() != 0, this::lacksChild);

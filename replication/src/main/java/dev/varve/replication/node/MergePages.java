@@ -11,12 +11,17 @@ import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
 import dev.varve.replication.rpc.Tasks;
 import dev.varve.replication.transfer.ByteRate;
+import dev.varve.replication.transport.Timers;
 import dev.varve.replication.users.ShardUsers;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.io.IoErrors;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.io.IOException;
 import java.util.Collection;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -29,7 +34,8 @@ final class MergePages implements MergeHost {
     static final Rpc<PageRequest, PageReply.Page> PAGE = Rpc.of(
                     MessageIds.MERGE_PAGE,
                     Codec.of(PageRequest::encode, PageRequest::decode),
-                    Codec.of(PageReply.Page::encode, PageReply.Page::decode).orFailure())
+                    Codec.<PageReply.Page>largeOrFailure(
+                            page -> List.of(page.head(), page.changes().frames()), PageReply.Page::decode))
             .repeatable()
             .retryingIf(failure -> !is(Kind.INVALID_ARGUMENT, failure));
 
@@ -43,12 +49,22 @@ final class MergePages implements MergeHost {
     private static final long ROUND_MILLIS = 3 * PAGE_MILLIS;
     private static final long LEVEL_MILLIS = 3000;
 
+    /** A usual page has 1 MiB, and a merge has one page at a time. A larger record or value needs reserved memory. */
+    private static final int FREE_BYTES = 2 << 20;
+
+    /** A page is held as its value and its frames, then as its frames and the message or the write. */
+    private static final int COPIES = 2;
+
     private final HostedReplica replica;
     private final Peers peers;
+    private final Timers timers;
+    private final Allocator allocator;
     private final ByteRate rate;
     private final SourcePages pages;
 
-    MergePages(HostedReplica replica, Peers peers, ByteRate rate) {
+    MergePages(HostedReplica replica, Peers peers, Timers timers, ByteRate rate) {
+        this.timers = timers;
+        this.allocator = replica.store().state().environment().allocator();
         this.replica = replica;
         this.peers = peers;
         this.rate = rate;
@@ -68,13 +84,33 @@ final class MergePages implements MergeHost {
         CompletableFuture<Boolean> waited = new CompletableFuture<>();
         replica.awaitRevision(
                 request.neededRevision(), peers.in(REVISION_MILLIS).nanos(), _ -> waited.complete(true));
-        return waited.thenCompose(_ -> peers.tasks().startOnDisk(() -> read(request)));
+        CompletableFuture<PageReply.Page> answer = new CompletableFuture<>();
+        Account memory = allocator.open(Purpose.WORK);
+        var _ = waited.thenCompose(_ -> peers.tasks().startOnDisk(() -> read(request, memory)))
+                .whenComplete((page, failure) -> {
+                    try (memory) { // The page is encoded within this block. The transport then charges the message.
+                        var _ = failure == null ? answer.complete(page) : answer.completeExceptionally(failure);
+                    }
+                });
+        return answer;
     }
 
-    private PageReply.Page read(PageRequest request) {
+    /** Waits in turn with the clients. A page can be read again, and its copies exceed the reserve of the node. */
+    private void reserve(Account memory, int pageBytes) {
+        if (pageBytes <= FREE_BYTES) {
+            return;
+        }
+        long bytes = Math.min(COPIES * Allocator.sizeOf(pageBytes), allocator.clientBytes());
+        if (bytes > memory.heldBytes() && !memory.awaitBlocking(bytes, peers.in(PAGE_MILLIS)::hasPassed)) {
+            throw new StoreException(
+                    Kind.OVERLOADED, "node '" + peers.node() + "' has no free memory for a large page");
+        }
+    }
+
+    private PageReply.Page read(PageRequest request, Account memory) {
         String shard = "shard " + replica.shard();
         try {
-            return switch (pages.read(request, replica.raft().epoch())) {
+            return switch (pages.read(request, replica.raft().epoch(), bytes -> reserve(memory, bytes))) {
                 case PageReply.Page page -> page;
                 case PageReply.Changed _ -> throw new StoreException(Kind.INVALID_ARGUMENT, shard + " has changed");
                 case PageReply.Compacted _ -> throw new StoreException(Kind.COMPACTED, shard + " lacks the log");
@@ -91,10 +127,27 @@ final class MergePages implements MergeHost {
 
     @Override
     public void fetch(PageRequest request, Consumer<PageReply> reply) {
-        var _ = peers.tasks().start(() -> ask(request)).whenComplete((answer, failure) -> {
-            // The callback takes the sequencer's lock, and may then read files.
-            replica.transport().scheduleOnWorker(() -> reply.accept(failure == null ? answer : replyFor(failure)), 0);
-        });
+        Account memory = allocator.open(Purpose.WORK);
+        var _ = peers.tasks()
+                .start(() -> {
+                    PageReply answer = ask(request);
+                    if (answer instanceof PageReply.Page page) {
+                        reserve(memory, page.changes().frames().length);
+                    }
+                    return answer;
+                })
+                .whenComplete((answer, failure) -> {
+                    // The callback takes the sequencer's lock, and may then read files.
+                    Runnable write = () -> {
+                        try (memory) {
+                            reply.accept(failure == null ? answer : replyFor(failure));
+                        }
+                    };
+                    replica.transport().scheduleOnWorker(write, 0);
+                    if (memory.heldBytes() > 0) { // The transport of a replica drops its tasks when it closes.
+                        timers.schedule(memory::close, PAGE_MILLIS);
+                    }
+                });
     }
 
     private PageReply ask(PageRequest request) {

@@ -9,10 +9,14 @@ import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.Store;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import dev.varve.storage.versions.RangeDigest;
 import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.Map;
@@ -20,6 +24,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -78,7 +83,7 @@ public final class SharedSnapshots {
 
     /** Reads as of a revision. */
     private interface Reading {
-        byte[] read(long revision) throws IOException;
+        BodyWriter read(long revision, Account memory) throws IOException;
     }
 
     /**
@@ -99,14 +104,14 @@ public final class SharedSnapshots {
             long id = in.i64();
             byte[] start = in.shortBytes();
             byte[] end = in.shortBytes();
-            read(id, reply, revision -> rows(start, end, revision));
+            read(id, reply, (revision, memory) -> rows(start, end, revision, memory));
         });
         transport.handle(MessageIds.DIGEST, (from, body, reply) -> {
             BodyReader in = new BodyReader(body);
             long id = in.i64();
             byte[] start = in.shortBytes();
             byte[] end = in.shortBytes();
-            read(id, reply, revision -> digest(start, end, revision));
+            read(id, reply, (revision, _) -> digest(start, end, revision));
         });
         transport.handle(MessageIds.RELEASE, (from, body, reply) -> {
             release(new BodyReader(body).i64());
@@ -161,8 +166,8 @@ public final class SharedSnapshots {
             blocking.execute(() -> using(
                     id,
                     shared -> {
-                        try {
-                            reply.answer(reading.read(shared.revision));
+                        try (Account memory = state.environment().allocator().open(Purpose.NODE)) {
+                            reply.answer(reading.read(shared.revision, memory));
                         } catch (IOException | RuntimeException e) {
                             logger.debug("cannot read the data that another node requested", e);
                             refuse(reply, String.valueOf(e.getMessage()));
@@ -196,11 +201,11 @@ public final class SharedSnapshots {
         }
     }
 
-    private byte[] rows(byte[] start, byte[] end, long revision) throws IOException {
+    private BodyWriter rows(byte[] start, byte[] end, long revision, Account memory) throws IOException {
         BodyWriter out = new BodyWriter(4096).u8(1);
         int bytes = 0;
         try (RangeReader range = state.range(start, end, true, revision)) {
-            for (RangeItem item = range.next(); item != null; item = range.next()) {
+            for (RangeItem item = next(range, memory); item != null; item = next(range, memory)) {
                 byte[] key = item.indexKey();
                 long deadline = item.entry().deadlineMicros();
                 long origin = item.entry().origin();
@@ -222,17 +227,22 @@ public final class SharedSnapshots {
                 }
             }
         }
-        return out.u8(0).bytes();
+        return out.u8(0);
     }
 
-    private byte[] digest(byte[] start, byte[] end, long revision) throws IOException {
+    /** The earlier rows of an answer take less than {@link #ROWS_BYTES}, so they may stay while it waits. */
+    private static @Nullable RangeItem next(RangeReader range, Account memory) throws IOException {
+        int bytes = range.longValueAhead();
+        if (bytes > 0 && !memory.awaitBlocking(Allocator.sizeOf(bytes), () -> false)) {
+            throw new InterruptedIOException("interrupted while waiting for memory");
+        }
+        return range.next();
+    }
+
+    private BodyWriter digest(byte[] start, byte[] end, long revision) throws IOException {
         try (RangeReader range = state.index(start, end, true, revision)) {
             RangeDigest digest = RangeDigest.of(range, Integer.MAX_VALUE);
-            return new BodyWriter(17)
-                    .u8(1)
-                    .i64(digest.entries())
-                    .i64(digest.sum())
-                    .bytes();
+            return new BodyWriter(17).u8(1).i64(digest.entries()).i64(digest.sum());
         }
     }
 

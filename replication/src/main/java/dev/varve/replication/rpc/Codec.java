@@ -4,6 +4,9 @@ import dev.varve.commands.Outcome;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.replication.messages.CommandCodec;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.List;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -50,25 +53,39 @@ public record Codec<T>(
 
     /** Returns a codec for an answer that has either such a value, or the failure of the handler. */
     public Codec<T> orFailure() {
-        return new Codec<>(
-                value -> tagged(ANSWER, encoder.apply(value)),
-                body -> {
-                    BodyReader in = new BodyReader(body);
-                    boolean failed = in.u8() == FAILURE;
-                    byte[] contents = in.longBytes();
-                    if (failed) {
-                        var _ = decodeOutcome(contents);
-                    }
-                    return decoder.apply(contents);
-                },
-                failure -> tagged(FAILURE, CommandCodec.encode(new Outcome.Failed(Tasks.reason(failure)))));
+        return orFailure(value -> List.of(encoder.apply(value)), in -> decoder.apply(in.longBytes()));
     }
 
-    private static byte[] tagged(int tag, byte[] contents) {
-        return new BodyWriter(1 + Integer.BYTES + contents.length)
-                .u8(tag)
-                .longBytes(contents)
-                .bytes();
+    /**
+     * Like {@link #orFailure()}, for a large value. It is copied once in each direction.
+     *
+     * @param pieces returns the bytes of a value
+     * @param decoder gets these bytes as a slice of the message
+     */
+    public static <T> Codec<T> largeOrFailure(Function<T, List<byte[]>> pieces, Function<ByteBuffer, T> decoder) {
+        return orFailure(pieces, in -> decoder.apply(in.longSlice()));
+    }
+
+    private static <T> Codec<T> orFailure(Function<T, List<byte[]>> pieces, Function<BodyReader, T> reader) {
+        return new Codec<>(
+                value -> tagged(ANSWER, pieces.apply(value)),
+                body -> {
+                    BodyReader in = new BodyReader(body);
+                    if (in.u8() == FAILURE) {
+                        var _ = decodeOutcome(in.longBytes());
+                        throw new IllegalArgumentException("a failure has no cause");
+                    }
+                    return reader.apply(in);
+                },
+                failure -> tagged(FAILURE, List.of(CommandCodec.encode(new Outcome.Failed(Tasks.reason(failure))))));
+    }
+
+    private static byte[] tagged(int tag, List<byte[]> contents) {
+        int length = contents.stream().mapToInt(piece -> piece.length).sum();
+        ByteBuffer out = ByteBuffer.allocate(1 + Integer.BYTES + length).order(ByteOrder.LITTLE_ENDIAN);
+        out.put((byte) tag).putInt(length);
+        contents.forEach(out::put);
+        return out.array();
     }
 
     private static Empty decodeOutcome(byte[] body) {

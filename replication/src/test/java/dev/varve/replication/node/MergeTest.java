@@ -347,6 +347,7 @@ class MergeTest {
         MergePages pages = new MergePages(
                 (HostedReplica) shards.replica("n1", LOWER),
                 shards.host("n1").peers(),
+                shards.host("n1").timers(),
                 new ByteRate(Ticker.system(), 1));
         PageRequest beforeTheLog = new PageRequest(plan(1, LOWER, UPPER), new Intake.Position(1, 0, new byte[0]), 0);
         assertThat(HostedShards.<PageReply>result(done -> pages.fetch(beforeTheLog, done)))

@@ -13,6 +13,7 @@ import dev.varve.storage.log.Segment;
 import dev.varve.storage.log.SegmentSet;
 import dev.varve.storage.log.ValueRunWriter;
 import dev.varve.storage.log.ValueSegmentInfo;
+import dev.varve.storage.memory.Allocator;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -74,7 +75,7 @@ final class ValueMover {
     /** A waiting entry, with its frame if the value is moved. */
     private static final class Row {
         private final byte[] key;
-        private final IndexEntry entry;
+        private IndexEntry entry;
         private FrameCursor frame = NONE;
 
         Row(byte[] key, IndexEntry entry) {
@@ -149,24 +150,43 @@ final class ValueMover {
 
     /** Moves the values of the batch, and passes its entries on. */
     private void pass() throws IOException {
-        moving.sort(Comparator.comparingLong(row -> row.entry.position()));
-        for (int from = 0; from < moving.size(); ) {
-            int to = neighbours(moving, from);
-            read(moving.subList(from, to));
-            from = to;
+        // The target may pause, or pass its turn to another merge. So the memory is released before.
+        try (var _ = segments.awaitMemory(memoryBytes())) {
+            moving.sort(Comparator.comparingLong(row -> row.entry.position()));
+            for (int from = 0; from < moving.size(); ) {
+                int to = neighbours(moving, from);
+                read(moving.subList(from, to));
+                from = to;
+            }
+            for (Row row : batch) {
+                if (row.frame != NONE) {
+                    MovedValue moved = run.add(row.frame);
+                    movedBytes += row.frame.length();
+                    row.entry = row.entry.movedTo(moved.position(), moved.codec(), moved.storedLength());
+                    row.frame = NONE;
+                }
+            }
         }
         for (Row row : batch) {
-            IndexEntry entry = row.entry;
-            if (row.frame != NONE) {
-                MovedValue moved = run.add(row.frame);
-                movedBytes += row.frame.length();
-                entry = entry.movedTo(moved.position(), moved.codec(), moved.storedLength());
-            }
-            target.add(row.key, row.key.length, entry);
+            target.add(row.key, row.key.length, row.entry);
         }
         batch.clear();
         moving.clear();
         batchBytes = 0;
+    }
+
+    /** Returns the size of the values to read, and of the buffer in which the largest one is compressed. */
+    private long memoryBytes() {
+        long frames = 0;
+        long compressed = 0;
+        for (Row row : moving) {
+            long frameBytes = row.entry.frameBytes(row.key.length);
+            frames += Allocator.sizeOf(frameBytes);
+            if (row.entry.codec() == Frames.NO_CODEC) {
+                compressed = Math.max(compressed, ValueRunWriter.compressionBytes(row.entry.valueLength()));
+            }
+        }
+        return frames + compressed;
     }
 
     private static long end(Row row) {

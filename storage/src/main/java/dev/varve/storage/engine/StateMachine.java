@@ -121,7 +121,7 @@ public final class StateMachine implements Closeable {
         this.owner = owner;
         ManifestState found = directory.manifest().state();
         Environment environment = directory.environment();
-        SegmentSet segments = new SegmentSet();
+        SegmentSet segments = new SegmentSet(environment.allocator());
         this.keys = seat.keys();
         NodeResources node = seat.node();
         BlockCache cache = keys.blocks();

@@ -90,8 +90,36 @@ public final class FrameEncoder {
         return add(FrameKind.PUT, first ? marks | Frames.FIRST : marks, keyspace, key, value, deadlineMicros, origin);
     }
 
+    /** Adds the put at which a cursor stands, without a further copy of its value. The cursor must be on an array. */
+    public FrameEncoder put(boolean first, FrameCursor put) {
+        ByteBuffer source = put.payload();
+        return add(
+                FrameKind.PUT,
+                first ? put.marks() | Frames.FIRST : put.marks(),
+                put.keyspace(),
+                put.key(),
+                source.array(),
+                source.arrayOffset() + put.valueOffset(),
+                put.valueLength(),
+                put.deadlineMicros(),
+                put.origin());
+    }
+
     private FrameEncoder add(
             byte kind, int marks, int keyspace, byte[] key, byte[] value, long deadlineMicros, long origin) {
+        return add(kind, marks, keyspace, key, value, 0, value.length, deadlineMicros, origin);
+    }
+
+    private FrameEncoder add(
+            byte kind,
+            int marks,
+            int keyspace,
+            byte[] key,
+            byte[] value,
+            int valueFrom,
+            int valueLength,
+            long deadlineMicros,
+            long origin) {
         if (keyspace < 0 || keyspace > U16_MAX) {
             throw new IllegalArgumentException(
                     "a frame's keyspace is " + keyspace + ", 0 to " + U16_MAX + " are possible");
@@ -108,7 +136,7 @@ public final class FrameEncoder {
         }
         int at = bytes.position();
         int flags = Frames.withOrigin(Frames.withDeadline(marks, deadlineMicros), origin);
-        int length = Math.addExact(Frames.HEADER_BYTES + Frames.extraBytes(flags) + key.length, value.length);
+        int length = Math.addExact(Frames.HEADER_BYTES + Frames.extraBytes(flags) + key.length, valueLength);
         reserve(length);
         if (frames == offsets.length) {
             offsets = Arrays.copyOf(offsets, frames * 4);
@@ -121,14 +149,14 @@ public final class FrameEncoder {
                 .put((byte) flags)
                 .putShort((short) keyspace)
                 .putShort((short) key.length)
-                .putInt(value.length);
+                .putInt(valueLength);
         if (deadlineMicros != 0) {
             bytes.putLong(deadlineMicros);
         }
         if (origin != 0) {
             bytes.putLong(origin);
         }
-        bytes.put(key).put(value);
+        bytes.put(key).put(value, valueFrom, valueLength);
         bytes.putInt(at, Checksum.of(bytes, at + 4, length - 4));
         return this;
     }

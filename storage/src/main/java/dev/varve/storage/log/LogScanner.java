@@ -124,6 +124,15 @@ public final class LogScanner {
         return fill(RecordHeader.BYTES) ? RecordHeader.read(window, offset - windowStart, segment.id(), offset) : null;
     }
 
+    /** Drops the frames of the current record if the window has grown for them. */
+    void shrink() {
+        if (window.capacity() > WINDOW_BYTES) {
+            window = allocate(WINDOW_BYTES).limit(0);
+            windowStart = offset;
+            payload = window.slice();
+        }
+    }
+
     /** Makes {@code bytes} bytes from {@link #offset} available in the window. Returns false if the file has fewer. */
     private boolean fill(int bytes) throws IOException {
         int have = windowStart + window.limit() - offset;

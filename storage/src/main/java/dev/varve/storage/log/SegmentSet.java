@@ -2,8 +2,12 @@ package dev.varve.storage.log;
 
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.io.StoreFile;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.io.Closeable;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -16,11 +20,38 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SegmentSet implements Closeable {
 
+    private static final long UNCHARGED_BYTES = 2 << 20;
+
     /** Copied when it grows, so that readers need no lock. */
     private volatile @Nullable Segment[] byNumber = new Segment[16];
 
     private final Map<Long, Segment> byId = new ConcurrentHashMap<>();
+    private final Allocator allocator;
     private volatile int size;
+
+    /** Creates a set whose readers have unlimited memory. */
+    public SegmentSet() {
+        this(Allocator.unlimited());
+    }
+
+    /** @param allocator is charged by {@link #awaitMemory} */
+    public SegmentSet(Allocator allocator) {
+        this.allocator = allocator;
+    }
+
+    /**
+     * Waits for memory from the node's reserve, in which background work reads from these segments. The caller must
+     * close the result before it waits for anything but the disk.
+     *
+     * @param bytes up to 2 MiB are not charged. Each thread of such work may hold that much
+     */
+    public Account awaitMemory(long bytes) throws InterruptedIOException {
+        Account memory = allocator.open(Purpose.NODE);
+        if (bytes > UNCHARGED_BYTES && !memory.awaitBlocking(bytes, () -> false)) {
+            throw new InterruptedIOException("interrupted while waiting for memory");
+        }
+        return memory;
+    }
 
     Segment add(SegmentAllocator.Fresh fresh) {
         return add(FileKind.LOG, fresh.id(), fresh.file(), fresh.capacity());

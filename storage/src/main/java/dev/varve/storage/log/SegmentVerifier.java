@@ -3,7 +3,9 @@ package dev.varve.storage.log;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.format.StoreId;
+import dev.varve.storage.memory.Allocator;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.function.LongConsumer;
@@ -12,13 +14,16 @@ import java.util.function.LongConsumer;
 public final class SegmentVerifier {
 
     private final StoreId storeId;
+    private final SegmentSet segments;
     private final LongConsumer progress;
 
     /**
+     * @param segments provides the memory for large values
      * @param progress receives the number of newly verified bytes, about every MiB; may block to slow the reader, and
      *     may throw to end it
      */
-    public SegmentVerifier(StoreId storeId, LongConsumer progress) {
+    public SegmentVerifier(StoreId storeId, SegmentSet segments, LongConsumer progress) {
+        this.segments = segments;
         this.storeId = storeId;
         this.progress = progress;
     }
@@ -43,7 +48,7 @@ public final class SegmentVerifier {
     private void verifyRecords(Segment segment, int durable) throws IOException {
         LogScanner scanner = new LogScanner(segment, FileHeader.BYTES);
         int reported = 0;
-        while (scanner.offset() < durable && scanner.next()) {
+        while (scanner.offset() < durable && verifyNext(scanner)) {
             reported = report(reported, scanner.offset());
         }
         progress.accept(scanner.offset() - reported);
@@ -66,13 +71,30 @@ public final class SegmentVerifier {
         }
         ValueSegmentScanner scanner = new ValueSegmentScanner(segment.file(), segment.name());
         int reported = 0;
-        while (scanner.next()) {
-            if (scanner.frame().codec() != Frames.NO_CODEC) {
-                scanner.frame().originalValue();
-            }
+        while (verifyNext(scanner)) {
             reported = report(reported, (int) scanner.offset());
         }
         progress.accept(scanner.offset() - reported);
+    }
+
+    private boolean verifyNext(LogScanner records) throws IOException {
+        RecordHeader next = records.sealed() ? null : records.peek();
+        try (var _ = segments.awaitMemory(next == null ? 0 : Allocator.sizeOf(next.length()))) {
+            boolean found = records.next();
+            records.shrink();
+            return found;
+        }
+    }
+
+    private boolean verifyNext(ValueSegmentScanner values) throws IOException {
+        try (var _ = segments.awaitMemory(Allocator.sizeOf(values.bytesAhead()))) {
+            boolean found = values.next();
+            if (found && values.frame().codec() != Frames.NO_CODEC) {
+                values.frame().originalValue();
+            }
+            values.shrink();
+            return found;
+        }
     }
 
     private int report(int reported, int offset) {

@@ -73,6 +73,34 @@ public final class ValueSegmentScanner {
         return true;
     }
 
+    /** Returns the size that the next frame claims to have with its uncompressed value; 0 if there is none. */
+    long bytesAhead() throws IOException {
+        if (end - offset < Frames.HEADER_BYTES) {
+            return 0;
+        }
+        fill(Frames.HEADER_BYTES);
+        long length = Math.clamp(Frames.length(window, at()), 0, end - offset);
+        int flags = Byte.toUnsignedInt(window.get(at() + 5));
+        int keyOffset = Frames.HEADER_BYTES + Frames.extraBytes(flags);
+        if ((flags & Frames.CODEC_MASK) == Frames.NO_CODEC || length < keyOffset) {
+            return length;
+        }
+        fill(keyOffset);
+        int original = window.getInt(at() + keyOffset - Integer.BYTES);
+        return length + Math.max(0, original);
+    }
+
+    /** Drops the current frame if the window has grown for it. */
+    void shrink() {
+        if (window.capacity() > WINDOW_BYTES) {
+            window = ByteBuffer.allocate(WINDOW_BYTES)
+                    .order(ByteOrder.LITTLE_ENDIAN)
+                    .limit(0);
+            windowStart = offset;
+            frame = FrameCursor.trusted(window.slice());
+        }
+    }
+
     private int at() {
         return (int) (offset - windowStart);
     }

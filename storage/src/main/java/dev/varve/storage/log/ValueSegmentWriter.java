@@ -22,6 +22,9 @@ final class ValueSegmentWriter {
     /** A larger value stays as it is. Compressing it would take a second copy, for which no budget has room. */
     static final int COMPRESSED_BYTES_MAX = 16 << 20;
 
+    /** A larger buffer for compression serves one value. */
+    private static final int KEPT_BYTES_MAX = 1 << 20;
+
     private final Segment segment;
     private final Codec codec;
     private final boolean thorough;
@@ -69,6 +72,14 @@ final class ValueSegmentWriter {
      * @return the new place and compression of the value
      */
     MovedValue add(FrameCursor frame) throws IOException {
+        MovedValue moved = append(frame);
+        if (compressed.capacity() > KEPT_BYTES_MAX) {
+            compressed = ByteBuffer.allocate(0);
+        }
+        return moved;
+    }
+
+    private MovedValue append(FrameCursor frame) throws IOException {
         int at = offset;
         int salt = Checksum.salt(segment.id(), at);
         frames++;

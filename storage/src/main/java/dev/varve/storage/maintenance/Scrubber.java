@@ -130,7 +130,7 @@ public final class Scrubber implements Closeable {
         this.turns = work.scrubs;
         this.time = new TimeLine(ticker);
         this.damages = damages;
-        this.verifier = new SegmentVerifier(manifest.state().storeId(), this::passed);
+        this.verifier = new SegmentVerifier(manifest.state().storeId(), segments, this::passed);
         this.dueNanos = ticker.nanos() + FIRST_NANOS;
     }
 

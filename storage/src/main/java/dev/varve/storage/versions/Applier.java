@@ -320,12 +320,14 @@ public final class Applier {
         long revision = changes(entry.firstRevision() - 1, position, payload, saltedWith, start);
         for (OpenWrite.Entry part : open.entries()) {
             if (part.configuration() == null) {
-                changes(
-                        revision,
-                        part.position(),
-                        open.read(part),
-                        open.segment(part).id(),
-                        start);
+                try (var _ = open.awaitMemory(part)) {
+                    changes(
+                            revision,
+                            part.position(),
+                            open.read(part),
+                            open.segment(part).id(),
+                            start);
+                }
                 partSteps.incrementAndGet();
             }
         }

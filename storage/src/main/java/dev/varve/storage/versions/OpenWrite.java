@@ -8,6 +8,8 @@ import dev.varve.storage.log.LogPosition;
 import dev.varve.storage.log.LogScanner;
 import dev.varve.storage.log.Segment;
 import dev.varve.storage.log.SegmentSet;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -75,6 +77,11 @@ final class OpenWrite {
     /** Returns the segment that has an entry. */
     Segment segment(Entry entry) {
         return segments.get(LogPosition.segmentNumber(entry.position));
+    }
+
+    /** Waits for the memory in which a part is read. */
+    Account awaitMemory(Entry part) throws IOException {
+        return segments.awaitMemory(Allocator.sizeOf(RecordHeader.BYTES + part.payloadBytes));
     }
 
     /** Reads and verifies the frames of a part. Their checksums are salted. */

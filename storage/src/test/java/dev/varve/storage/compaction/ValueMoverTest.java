@@ -15,15 +15,29 @@ import dev.varve.storage.io.DiskFileSystem;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.InterceptedFiles;
 import dev.varve.storage.log.SegmentSet;
+import dev.varve.storage.log.SegmentVerifier;
 import dev.varve.storage.log.ValueSegments;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ValueMoverTest {
 
@@ -74,6 +88,67 @@ class ValueMoverTest {
         assertThat(passed).hasValue(1);
         mover.finish();
         segments.close();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    @Timeout(60)
+    void aMergeAndTheScrubWaitForTheMemoryOfALargeValueAndHoldNoneWhileTheyPause(boolean compresses) throws Exception {
+        Allocator allocator = new Allocator(16 << 20, 0, Runnable::run);
+        SegmentSet segments = new SegmentSet(allocator);
+        StoreId store = new StoreId(1, 2);
+        AtomicLong ids = new AtomicLong();
+        ValueSegments values = new ValueSegments(
+                DiskFileSystem.instance(), directory, store, ids::incrementAndGet, 8 << 20, Codec.LZ4, segments);
+        List<IndexEntry> moved = new ArrayList<>();
+        ValueMover.Target target = (_, _, entry) -> {
+            assertThat(allocator.usedBytes(Purpose.NODE)).isZero();
+            moved.add(entry);
+        };
+        byte[] key = {0};
+        byte[] value = new byte[5 << 19];
+        if (!compresses) {
+            new Random(1).nextBytes(value);
+        }
+        ValueMover writer = new ValueMover(segments, values.newRun(), Set.of(), () -> true, 0, target);
+        writer.add(IndexKey.of(Frames.USER, key), 2, inline(key, value));
+        long written = writer.finish().getFirst().id();
+
+        SegmentVerifier scrub = new SegmentVerifier(
+                store,
+                segments,
+                _ -> assertThat(allocator.usedBytes(Purpose.NODE)).isZero());
+        assertWaits(allocator, () -> {
+            scrub.verify(Objects.requireNonNull(segments.find(written)));
+            return true;
+        });
+        if (!compresses) { // A compressed value is moved as it is.
+            ValueMover mover = new ValueMover(segments, values.newRun(), Set.of(written), () -> true, 0, target);
+            assertWaits(allocator, () -> {
+                mover.add(IndexKey.of(Frames.USER, key), 2, moved.getFirst());
+                return mover.finish();
+            });
+            assertThat(mover.movedBytes()).isGreaterThan(value.length);
+        }
+        segments.close();
+    }
+
+    /** Runs work while clients hold all memory. It must wait for other work of the node, but not for the clients. */
+    private static void assertWaits(Allocator allocator, Callable<?> work) throws Exception {
+        try (ExecutorService thread = Executors.newSingleThreadExecutor();
+                Account clients = allocator.open(Purpose.WORK)) {
+            clients.charge(allocator.clientBytes());
+            Future<?> result;
+            try (Account other = allocator.open(Purpose.NODE)) {
+                other.charge(1);
+                result = thread.submit(work);
+                while (allocator.waiting() == 0 && !result.isDone()) {
+                    Thread.onSpinWait();
+                }
+                assertThat(result).isNotDone();
+            }
+            result.get();
+        }
     }
 
     /** Else a pass over cold segments would wait for the device once for each value. */
