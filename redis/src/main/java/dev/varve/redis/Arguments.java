@@ -11,6 +11,8 @@ import java.util.List;
 /** The arguments of a command. The first one is its name. */
 public sealed class Arguments permits Call {
 
+    private static final int PIECE_BYTES = 64 << 10;
+
     public static final int SHOWN_CHARACTERS_MAX = 128;
 
     /** The longest name, password or setting that the server keeps. */
@@ -164,8 +166,34 @@ public sealed class Arguments permits Call {
         }
     }
 
+    /** Adds the same bytes as pieces. A large argument is a piece as it is, and the others fill pieces in between. */
+    void encode(List<byte[]> pieces) {
+        ByteBuffer out = ByteBuffer.allocate(2 * PIECE_BYTES);
+        out.put((byte) database.number()).put((byte) database.count()).putInt(all.length);
+        for (byte[] argument : all) {
+            out.putInt(argument.length);
+            boolean isLarge = argument.length >= PIECE_BYTES - Integer.BYTES;
+            if (!isLarge) {
+                out.put(argument);
+            }
+            if (isLarge || out.position() >= PIECE_BYTES) {
+                pieces.add(written(out));
+            }
+            if (isLarge) {
+                pieces.add(argument);
+            }
+        }
+        pieces.add(written(out));
+    }
+
+    private static byte[] written(ByteBuffer out) {
+        byte[] piece = new byte[out.position()];
+        out.get(0, piece).clear();
+        return piece;
+    }
+
     /**
-     * Reads what {@link #encode} has written.
+     * Reads what {@link #encode(ByteBuffer)} has written.
      *
      * @throws BufferUnderflowException if the bytes are something else
      */

@@ -236,6 +236,17 @@ public final class RedisCall implements EncodedOperation, Task {
         return out.array();
     }
 
+    @Override
+    public List<byte[]> encodeInPieces() {
+        List<byte[]> pieces = new ArrayList<>();
+        pieces.add(new byte[] {RedisNode.CALL, (byte) (version3 ? 3 : 2)});
+        arguments.encode(pieces);
+        if (inPipeline) {
+            pieces.add(new byte[] {IN_PIPELINE});
+        }
+        return pieces;
+    }
+
     static RedisCall decode(ByteBuffer in, RedisNode node) {
         boolean version3 = in.get() == 3;
         Arguments arguments = Arguments.decode(in);

@@ -37,6 +37,11 @@ public interface EncodedOperation extends Operation {
 
     byte[] encode();
 
+    /** Returns the bytes of {@link #encode} in pieces. A large piece may be an array of the operation. */
+    default List<byte[]> encodeInPieces() {
+        return List.of(encode());
+    }
+
     @Override
     default int level() {
         return ClusterLevel.REDIS;

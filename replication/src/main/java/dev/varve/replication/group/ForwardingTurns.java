@@ -9,6 +9,7 @@ import dev.varve.replication.rpc.Deadline;
 import dev.varve.replication.rpc.Empty;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
+import dev.varve.replication.transport.RaftTransport;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;
@@ -30,7 +31,7 @@ import java.util.function.Consumer;
 public final class ForwardingTurns {
 
     /** A larger command needs a turn. */
-    public static final int FREE_BYTES = 9 << 20;
+    public static final int FREE_BYTES = RaftTransport.DECODED_BYTES_MAX;
 
     /**
      * Asks for a turn, or ends it.

@@ -1,5 +1,6 @@
 package dev.varve.replication.messages;
 
+import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.storage.KeyRange;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -68,7 +69,21 @@ public final class BodyWriter {
     }
 
     public BodyWriter longBytes(byte[] bytes) {
-        i32(bytes.length);
+        return i32(bytes.length).append(bytes);
+    }
+
+    /** Writes an operation as {@link #longBytes}. The large arguments of a large one are not copied. */
+    BodyWriter operation(EncodedOperation operation) {
+        if (operation.sizeBytes() < PIECE_BYTES) {
+            return longBytes(operation.encode());
+        }
+        List<byte[]> pieces = operation.encodeInPieces();
+        i32(pieces.stream().mapToInt(piece -> piece.length).sum());
+        pieces.forEach(this::append);
+        return this;
+    }
+
+    private BodyWriter append(byte[] bytes) {
         if (bytes.length < PIECE_BYTES / 2) {
             room(bytes.length).put(bytes);
         } else {

@@ -128,7 +128,7 @@ public final class CommandCodec {
                         .shortBytes(set.key())
                         .longBytes(set.value())
                         .i64(set.expiry().micros());
-            case EncodedOperation encoded -> out.u8(ENCODED).longBytes(encoded.encode());
+            case EncodedOperation encoded -> out.u8(ENCODED).operation(encoded);
             default -> throw new IllegalArgumentException("nodes send this operation only in a transaction");
         }
     }

@@ -72,7 +72,7 @@ final class OperationCodec {
                             .shortBytes(copy.to())
                             .u8(copy.moves() ? 1 : 0)
                             .u8(copy.replaces() ? 1 : 0);
-                case EncodedOperation encoded -> out.u8(ENCODED).longBytes(encoded.encode());
+                case EncodedOperation encoded -> out.u8(ENCODED).operation(encoded);
                 default -> throw new IllegalArgumentException("nodes do not send this operation: " + operation);
             }
         }

@@ -100,7 +100,7 @@ final class LargeEntries implements EntryLender {
     synchronized StandIn add(ByteBuffer bytes) {
         Account memory = open();
         memory.adopt(Allocator.sizeOf(bytes.remaining()));
-        unwrittenBytes += bytes.remaining();
+        unwrittenBytes += Allocator.sizeOf(bytes.remaining());
         return new StandIn(hold(new Data(bytes.slice(), memory), false), bytes.remaining());
     }
 
@@ -139,7 +139,7 @@ final class LargeEntries implements EntryLender {
         Hold hold = holds.get(entry.ticket());
         if (hold != null && !hold.expires) {
             hold.expires = true;
-            unwrittenBytes -= entry.sizeBytes();
+            unwrittenBytes -= Allocator.sizeOf(entry.sizeBytes());
         }
     }
 
@@ -161,7 +161,7 @@ final class LargeEntries implements EntryLender {
         drop(entry.ticket());
     }
 
-    /** Returns the size of the entries that wait for this node's disk. */
+    /** Returns the memory of the entries that wait for this node's disk. */
     synchronized long unwrittenBytes() {
         return unwrittenBytes;
     }
@@ -184,7 +184,7 @@ final class LargeEntries implements EntryLender {
     private synchronized void drop(long ticket) {
         Hold hold = holds.remove(ticket);
         if (hold != null) {
-            unwrittenBytes -= hold.expires ? 0 : hold.data.bytes.remaining();
+            unwrittenBytes -= hold.expires ? 0 : Allocator.sizeOf(hold.data.bytes.remaining());
             hold.data.close();
         }
     }

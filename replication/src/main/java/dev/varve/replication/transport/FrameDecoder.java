@@ -31,7 +31,7 @@ final class FrameDecoder extends ByteToMessageDecoder {
     private static final int HEAD_BYTES = FrameFormat.HEADER_BYTES - 8;
 
     /** Raft's usual messages are never refused. Each leader limits those that it has in flight. */
-    private static final int USUAL_BYTES_MAX = 2 << 20;
+    private static final int USUAL_BYTES_MAX = 1 << 20;
 
     private static final byte[] NO_BODY = {};
 
@@ -142,7 +142,8 @@ final class FrameDecoder extends ByteToMessageDecoder {
             boolean isOwn = isRequest && empty.message() >= MessageNumbers.FIRST_OWN;
             this.memory = allocator.open(isOwn ? Purpose.PEER : Purpose.NODE);
             if (isOwn || (isRequest && bodyBytes > USUAL_BYTES_MAX)) {
-                this.body = memory.tryCharge(Allocator.sizeOf(bodyBytes)) ? new byte[bodyBytes] : null;
+                int copies = isOwn && bodyBytes <= RaftTransport.DECODED_BYTES_MAX ? 2 : 1;
+                this.body = memory.tryCharge(copies * Allocator.sizeOf(bodyBytes)) ? new byte[bodyBytes] : null;
             } else { // An answer has at most the size for which its caller has reserved memory.
                 memory.adopt(Allocator.sizeOf(bodyBytes));
                 this.body = new byte[bodyBytes];

@@ -38,6 +38,9 @@ public final class RaftTransport implements AutoCloseable {
 
     private static final Logger logger = LoggerFactory.getLogger(RaftTransport.class);
 
+    /** A request up to this size is also charged for the copy that its handler decodes. A larger one needs a turn. */
+    public static final int DECODED_BYTES_MAX = 9 << 20;
+
     /** The pause before a task is offered to overloaded workers again. */
     private static final long OVERLOADED_MILLIS = 10;
 

@@ -9,6 +9,7 @@ import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Message;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFutureListener;
@@ -299,6 +300,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
                 }
                 try {
                     handler.handle(from, frame.body(), new OwnReply(answer, message));
+                    answer.decoded();
                 } catch (RuntimeException e) {
                     logger.error("the handler of message {} failed", frame.message(), e);
                     answer.fail("the node failed to process the request: " + e);
@@ -381,6 +383,13 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
             this.requestBytes = request.body().length;
             this.memory = request.memory();
             this.shard = shard;
+        }
+
+        /** Keeps the memory of one copy, since the handler has dropped the message. */
+        void decoded() {
+            if (memory != null) {
+                memory.release(Math.max(0, memory.heldBytes() - Allocator.sizeOf(requestBytes)));
+            }
         }
 
         void releaseRequest() {

@@ -92,7 +92,9 @@ class LargeFramesTest {
     void aFrameIsChargedFromItsHeaderOnUntilItIsReleased(int step) {
         byte[] bytes = request(1, BODY);
         receive(bytes, 0, 100, step);
-        assertThat(allocator.usedBytes(Purpose.PEER)).isEqualTo(1 << 20);
+        assertThat(allocator.usedBytes(Purpose.PEER))
+                .as("the message and its decoded copy")
+                .isEqualTo(2 << 20);
 
         receive(bytes, 100, bytes.length, 50 * step);
 

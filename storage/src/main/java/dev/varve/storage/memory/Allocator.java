@@ -218,7 +218,9 @@ public final class Allocator {
         long peers = usedBytes(Purpose.PEER);
         boolean besidePeers = clients + usedBytes(Purpose.NODE) + peers <= capacityBytes;
         return switch (account.purpose) {
-            case TRANSFER, PEER -> inPart || own == 0;
+            case TRANSFER -> inPart || own == 0;
+            // Two thirds take what two other nodes forward without waiting for an answer.
+            case PEER -> own == 0 || (inPart && (besidePeers || own + bytes <= peerBytes / 3 * 2));
             // Idle connections may hold a little for days, so a request counts as alone beside that.
             case REQUEST ->
                 inHeap && clients <= clientBytes && (own + bytes + peers <= requestBytes || own <= requestBytes / 4);

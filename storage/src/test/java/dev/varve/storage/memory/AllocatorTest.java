@@ -64,8 +64,10 @@ class AllocatorTest {
         assertThat(grants(Purpose.NODE, 33 * MIB)).isFalse();
         Account run = holding(Purpose.WORK, 40);
         assertThat(grants(Purpose.WORK, MIB)).isFalse();
+        assertThat(grants(Purpose.PEER, MIB)).isFalse();
 
         node.close();
+        assertThat(grants(Purpose.PEER, 10 * MIB)).isTrue();
         assertThat(grants(Purpose.WORK, 22 * MIB)).isTrue();
         assertThat(grants(Purpose.NODE, 48 * MIB)).isTrue();
         run.close();
