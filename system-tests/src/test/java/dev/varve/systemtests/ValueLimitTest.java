@@ -32,6 +32,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.assertj.core.api.SoftAssertions;
 import org.junit.jupiter.api.AfterEach;
@@ -52,6 +54,10 @@ class ValueLimitTest {
 
     private static final int LIMIT = 24 << 20;
     private static final int WRITERS = 16;
+
+    /** A longer run: {@code -Dvarve.leader-changes=40}. */
+    private static final int LEADER_CHANGES = Integer.getInteger("varve.leader-changes", 6);
+
     private static final int ATTEMPTS_MAX = 20;
     private static final String OPTIONS = "-ERR .*--max-value-bytes.*--memory.*";
 
@@ -196,6 +202,55 @@ class ValueLimitTest {
         }
         writeAtOnce(9);
         expectLargest("n2", "HGET", "hash-8", "f");
+    }
+
+    /** A frozen leader comes back with its writes and its messages, while it has to catch up with the next one. */
+    @Test
+    void manyWritersOverflowNoHeapWhileLeadersChange() throws Exception {
+        ClusterProcesses cluster = cluster();
+        AtomicInteger acknowledged = new AtomicInteger();
+        AtomicBoolean changing = new AtomicBoolean(true);
+        try (ExecutorService threads = Executors.newCachedThreadPool()) {
+            List<Future<String>> writers = new ArrayList<>();
+            for (int i = 0; i < WRITERS; i++) {
+                String node = NAMES.get(i % NAMES.size());
+                String key = "hash-" + i;
+                writers.add(threads.submit(() -> {
+                    String reply = "";
+                    for (int left = ATTEMPTS_MAX; changing.get() || (!reply.startsWith(":") && left-- > 0); ) {
+                        reply = call(node, "HSET", key, "f", largest);
+                        assertThat(shown(reply)).matches(":[01]|-(LOADING|UNKNOWN) .*");
+                        acknowledged.addAndGet(reply.startsWith(":") ? 1 : 0);
+                    }
+                    return reply;
+                }));
+            }
+            try {
+                for (int change = 0; change < LEADER_CHANGES; change++) {
+                    int before = acknowledged.get();
+                    cluster.node("n1").await("writes go on", () -> acknowledged.get() > before + 1);
+                    String leader = cluster.awaitLeader(null);
+                    cluster.signal(leader, "STOP");
+                    try {
+                        cluster.awaitLeader(leader);
+                        int frozen = acknowledged.get();
+                        if (change % 2 == 1) { // It then has to catch up.
+                            cluster.node("n1").await("the others write", () -> acknowledged.get() > frozen + 1);
+                        }
+                    } finally {
+                        cluster.signal(leader, "CONT");
+                    }
+                }
+            } finally {
+                changing.set(false);
+            }
+            for (Future<String> writer : writers) {
+                assertThat(writer.get()).startsWith(":");
+            }
+        }
+        for (int i = 0; i < WRITERS; i++) {
+            expectLargest(NAMES.get((i + 1) % NAMES.size()), "HGET", "hash-" + i, "f");
+        }
     }
 
     private void writeAtOnce(int count) throws Exception {
