@@ -7,6 +7,7 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
+import dev.varve.commands.offences.UnchargedCopies;
 import dev.varve.commands.offences.WholeHeap;
 import dev.varve.server.http.offences.StoreReader;
 import dev.varve.service.offences.OwnCall;
@@ -91,11 +92,41 @@ class ArchitectureTest {
                 "randomness",
                 "terminal",
                 "heap",
+                "allocations",
                 "calls between nodes",
                 "timers"
             })
     void aClassThatBreaksTheRuleIsFound(String name) {
         assertThat(rule(name).evaluate(OFFENCES).hasViolation()).as(name).isTrue();
+    }
+
+    @Test
+    void eachKindOfUnchargedCopyIsFoundAlsoInAClassThatHasExceptions() {
+        String name = UnchargedCopies.class.getName();
+        List<Allocations.Site> sites = Allocations.in(name);
+
+        assertThat(sites)
+                .extracting(Allocations.Site::method)
+                .containsExactly(
+                        "array",
+                        "largeConstant",
+                        "oneOfTwoSizes",
+                        "copyOf",
+                        "copyOfRange",
+                        "cloned",
+                        "heapBuffer",
+                        "directBuffer",
+                        "netty",
+                        "arena",
+                        "growingStream",
+                        "wholeStream",
+                        "get");
+        JavaClasses planted = new ClassFileImporter().importClasses(UnchargedCopies.class);
+        assertThat(Rules.allocations(Map.of(name, sites.size() - 1))
+                        .evaluate(planted)
+                        .hasViolation())
+                .isTrue();
+        Rules.allocations(Map.of(name, sites.size())).check(planted);
     }
 
     private static ArchRule rule(String name) {

@@ -6,17 +6,24 @@ import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyP
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideOutsideOfPackages;
 import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
 import static com.tngtech.archunit.core.domain.properties.HasOwner.Predicates.With.owner;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaAccess;
+import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.properties.HasName;
+import com.tngtech.archunit.lang.ArchCondition;
 import com.tngtech.archunit.lang.ArchRule;
+import com.tngtech.archunit.lang.ConditionEvents;
+import com.tngtech.archunit.lang.SimpleConditionEvent;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Stream;
 
 /** The rules, by name. Each one is checked against the real classes, and against classes that break it. */
 final class Rules {
@@ -131,6 +138,7 @@ final class Rules {
         rules.put("terminal", terminal());
         rules.put("unsafe", unsafe());
         rules.put("heap", heap());
+        rules.put("allocations", allocations(Allocations.exceptions()));
         rules.put("calls between nodes", callsBetweenNodes());
         rules.put("timers", timers());
         return rules;
@@ -288,6 +296,36 @@ final class Rules {
                 .should()
                 .accessTargetWhere(calls("java.lang.Runtime", "maxMemory"))
                 .because("a replica takes its memory from the budget in its Environment, not from the whole heap");
+    }
+
+    /** @param exceptions how many allocations each class may have */
+    static ArchRule allocations(Map<String, Integer> exceptions) {
+        String[] node = Stream.concat(
+                        Stream.of("server", "lua"), Objects.requireNonNull(MODULES.get("server")).stream())
+                .map(Rules::packagesOf)
+                .toArray(String[]::new);
+        return classes()
+                .that()
+                .resideInAnyPackage(node)
+                .and()
+                .resideOutsideOfPackage(packagesOf("storage.memory"))
+                .and()
+                .areTopLevelClasses()
+                .should(new ArchCondition<>("allocate bytes of a variable size only through an Account") {
+                    @Override
+                    public void check(JavaClass type, ConditionEvents events) {
+                        List<Allocations.Site> sites = Allocations.in(type.getName());
+                        int listed = exceptions.getOrDefault(type.getName(), 0);
+                        if (sites.size() > listed) {
+                            events.add(SimpleConditionEvent.violated(
+                                    type,
+                                    "%s allocates at %s, but %s lists %d such places"
+                                            .formatted(type.getName(), sites, Allocations.LIST, listed)));
+                        }
+                    }
+                })
+                .because(
+                        "no request may fill the heap; an exception needs a row with its bound in " + Allocations.LIST);
     }
 
     private static ArchRule callsBetweenNodes() {
