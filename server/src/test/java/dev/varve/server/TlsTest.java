@@ -12,6 +12,7 @@ import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -179,6 +180,21 @@ class TlsTest {
             assertThat(plain.send("SET a 1\r\n").line()).isEqualTo("+OK");
             assertThat(redis.send("EXISTS a\r\n").line()).isEqualTo(":1");
             assertThat(plainRequests(client)).isEqualTo(1);
+        }
+    }
+
+    @Test
+    void largeRedisRepliesArriveWholeAndInOrder() throws Exception {
+        String large = "0123456789".repeat(300_000);
+        try (VarveServer server = VarveServer.start(withRedisPort(options()).build());
+                RawClient redis = new RawClient(connect(redisAddress(server)))) {
+            server.store().put(new byte[] {'k'}, large.getBytes(StandardCharsets.US_ASCII));
+            redis.send("MGET k k\r\nQUIT\r\n");
+
+            for (String line : List.of("*2", "$3000000", large, "$3000000", large, "+OK")) {
+                assertThat(redis.line().equals(line)).as("a line of %d bytes", line.length()).isTrue();
+            }
+            Accounts.awaitEmpty(server);
         }
     }
 

@@ -11,6 +11,7 @@ import dev.varve.storage.StoredKeys;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
@@ -30,7 +31,7 @@ public final class OperationsRead {
     /** The memory that the reader has reserved for the values. */
     private long reservedBytes;
 
-    /** Null until an attempt runs in the read pool. */
+    /** Null until an attempt meets a large array. */
     private @Nullable ReadMemory memory;
 
     /** Whether the operation on one key reads rows, which must be of the same revision as their head. */
@@ -196,13 +197,12 @@ public final class OperationsRead {
     }
 
     private Runnable read(ReadView view) {
-        ReadMemory own = memory == null ? new ReadMemory(reading.allocator()) : memory;
-        memory = own;
-        view.memory = own;
+        view.charges = true;
+        view.memory = memory;
         try {
-            if (!own.begin()) {
+            if (memory != null && !memory.begin()) {
                 reading.requireTime();
-                return () -> readAfter(own);
+                return this::readWithMemory;
             }
             List<Result> results = apply(view, true);
             requireRights(); // The read may have waited, and has seen what was written meanwhile.
@@ -210,7 +210,7 @@ public final class OperationsRead {
         } catch (ReadView.Stop stop) {
             return switch (stop.need) {
                 case MEMORY -> () -> inPool(() -> reserve(bytesToTry(view)));
-                case WORK_MEMORY -> () -> readAfter(own);
+                case WORK_MEMORY -> this::readWithMemory;
                 case TIME -> () -> Reading.guarded(reading, () -> reading.whenTimeIsLogged(() -> inPool(this::read)));
                 case SHARDS -> () -> Reading.guarded(reading, () -> detour(stop.key));
                 case DISK, THREAD, SNAPSHOT -> {
@@ -219,13 +219,16 @@ public final class OperationsRead {
                 }
             };
         } finally {
-            own.end();
+            memory = view.memory;
+            if (memory != null) {
+                memory.end();
+            }
         }
     }
 
-    private void readAfter(ReadMemory lacking) {
+    private void readWithMemory() {
         Executor suspended = reading.suspend();
-        lacking.await(() -> suspended.execute(() -> inPool(this::read)));
+        Objects.requireNonNull(memory).await(() -> suspended.execute(() -> inPool(this::read)));
     }
 
     private long bytesToTry(ReadView stopped) {

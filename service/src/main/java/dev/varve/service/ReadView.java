@@ -116,7 +116,10 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     private long valueBytes;
     private long heldBytes;
 
-    /** Null if the view needs no such memory, since it reads only small values. */
+    /** Whether the view charges large arrays. One that reads only from memory has none. */
+    boolean charges;
+
+    /** Null until the read meets a large array. */
     @Nullable
     ReadMemory memory;
 
@@ -218,11 +221,11 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     }
 
     private @Nullable StoredValue lookUp(byte[] key, int lengthMax) {
-        int chargedBytes = memory == null ? lengthMax : Math.min(lengthMax, Allocator.LARGE_BYTES - 1);
+        int chargedBytes = charges ? Math.min(lengthMax, Allocator.LARGE_BYTES - 1) : lengthMax;
         Stored found = read(key, chargedBytes);
         while (found != null && !found.isHead() && found.length() > chargedBytes && found.length() <= lengthMax) {
             chargedBytes = found.length(); // The index knows the length, so a large value is charged before it is read.
-            Objects.requireNonNull(memory).countValue(chargedBytes);
+            memory().countValue(chargedBytes);
             valueBytes += (long) VALUE_BYTES + chargedBytes;
             requireMemory();
             valueBytes -= (long) VALUE_BYTES + chargedBytes;
@@ -511,7 +514,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     @Override
     public void holdScratch(long bytes) {
-        if (memory != null && memory.setScratch(bytes)) {
+        if (charges && memory().setScratch(bytes)) {
             requireMemory();
         } else if (bytes > 0) {
             needThread();
@@ -520,16 +523,21 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
 
     @Override
     public void beforeArray(long bytes) {
-        if (memory != null) {
-            memory.countRow(bytes);
+        if (charges) {
+            memory().countRow(bytes);
             requireMemory();
         }
     }
 
     private void countArray(long bytes) {
-        if (memory != null) {
-            memory.countArray(bytes);
+        if (charges && bytes >= Allocator.LARGE_BYTES) {
+            memory().countArray(bytes);
         }
+    }
+
+    private ReadMemory memory() {
+        memory = memory == null ? new ReadMemory(reading.allocator()) : memory;
+        return memory;
     }
 
     private long rowBytes() {
@@ -539,7 +547,11 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
     private void requireMemory() {
         if (!fits.test(bytes())) {
             throw new Stop(Need.MEMORY);
-        } else if (memory != null && !memory.tryHold(heldBytes == 0 ? 0 : Math.max(valueBytes, heldBytes), bytes())) {
+        }
+        long partsBytes = heldBytes == 0 ? 0 : Math.max(valueBytes, heldBytes);
+        if (charges
+                && (memory != null || partsBytes >= Allocator.LARGE_BYTES)
+                && !memory().tryHold(partsBytes, bytes())) {
             throw new Stop(Need.WORK_MEMORY);
         }
     }
