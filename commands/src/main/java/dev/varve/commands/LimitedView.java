@@ -64,7 +64,7 @@ abstract class LimitedView implements KeyView {
     /** Reserves the memory of a large run. It will have the written bytes a second time, when they are encoded. */
     final void holdView() {
         if (prior.countsView()) {
-            prior.holdView(2 * writtenBytes() + overheadBytes() + heldBytes);
+            prior.holdView(2 * writtenBytes() + overheadBytes() + heldBytes, writtenBytes());
         }
     }
 

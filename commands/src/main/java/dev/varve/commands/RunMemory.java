@@ -45,6 +45,9 @@ abstract class RunMemory extends RunBudget {
     /** The memory of the view, once it {@linkplain #countsView counts}. */
     private long viewBytes;
 
+    /** The part of that memory which is needed only after all scripts have ended. Until then they may use it. */
+    private long encodedBytes;
+
     /** Whether the run has passed a limit of a request, so that the memory of the server is its limit. */
     private boolean large;
 
@@ -212,9 +215,14 @@ abstract class RunMemory extends RunBudget {
         return large || claims != null;
     }
 
-    /** Lets the command hold the memory of its view, or stops the run. */
-    void holdView(long bytes) {
+    /**
+     * Lets the command hold the memory of its view, or stops the run.
+     *
+     * @param laterBytes the part that it needs only when its changes are encoded
+     */
+    void holdView(long bytes, long laterBytes) {
         viewBytes = bytes;
+        encodedBytes = laterBytes;
         hold(0);
     }
 
@@ -274,7 +282,8 @@ abstract class RunMemory extends RunBudget {
             return;
         }
         Allocator allocator = memory.node().allocator;
-        long bytes = Math.min(Allocator.sizeOf(arrays), allocator.sureBytes(Purpose.WORK)) + scratchBytes;
+        long bytes = Math.min(Allocator.sizeOf(arrays), allocator.sureBytes(Purpose.WORK))
+                + Math.max(0, scratchBytes - encodedBytes);
         if (!memory.tryCharge(Objects.requireNonNull(command.valueShare), bytes)) {
             StoreException refusal = WorkRefusal.failure(allocator, bytes, 2 * Allocator.sizeOf(command.sizeBytes));
             throw refusal == null ? stop(Wait.MEMORY) : abort(refusal);

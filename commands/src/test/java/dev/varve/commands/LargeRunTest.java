@@ -179,6 +179,24 @@ final class LargeRunTest implements Proposer {
     }
 
     @Test
+    void aScriptMayUseTheMemoryInWhichItsChangesAreEncodedLater() {
+        long[] charged = new long[2];
+        Outcome outcome = script(view -> {
+                    deleteJobs(view, 0, KEYS);
+                    for (int i = 0; i < 10; i++) {
+                        view.put(job(i), new byte[BATCH_BYTES / 2], 0);
+                    }
+                    charged[0] = allocator.usedBytes(Purpose.WORK);
+                    view.holdScratch(5L * BATCH_BYTES);
+                    charged[1] = allocator.usedBytes(Purpose.WORK);
+                })
+                .join();
+
+        assertThat(outcome).isInstanceOf(Outcome.Committed.class);
+        assertThat(charged[1]).isPositive().isEqualTo(charged[0]);
+    }
+
+    @Test
     void aScriptBeyondTheSurePartFailsAtOnceAndLearnsWhetherItCanEverRun() {
         Consumer<KeyView> fits = view -> view.holdScratch(60 << 20);
         try (Account request = allocator.open(Purpose.REQUEST)) {

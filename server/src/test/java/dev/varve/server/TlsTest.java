@@ -192,7 +192,9 @@ class TlsTest {
             redis.send("MGET k k\r\nQUIT\r\n");
 
             for (String line : List.of("*2", "$3000000", large, "$3000000", large, "+OK")) {
-                assertThat(redis.line().equals(line)).as("a line of %d bytes", line.length()).isTrue();
+                assertThat(redis.line().equals(line))
+                        .as("a line of %d bytes", line.length())
+                        .isTrue();
             }
             Accounts.awaitEmpty(server);
         }

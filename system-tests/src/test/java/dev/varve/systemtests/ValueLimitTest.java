@@ -84,6 +84,7 @@ class ValueLimitTest {
     void oneServerTakesThemAndKeepsThemWithLessMemory() throws Exception {
         ServerProcess server = single("one").start();
         writeEachKind("one", server);
+        expect("one", "\\+OK", "EVAL", "return redis.call('set', KEYS[1], ARGV[1])", "1", "result", largest);
         for (int megabytes = 28; megabytes <= 40; megabytes += 4) { // No repetition could help.
             softly.assertThat(shown(exec("one", "SET", megabytes, 1_000_000))).matches("-ERR .*limit.*--memory.*");
         }
