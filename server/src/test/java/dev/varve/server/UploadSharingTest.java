@@ -238,7 +238,7 @@ class UploadSharingTest {
         start();
         String user = addUser("media");
         for (int i = 0; i < 4; i++) {
-            connect(false).send(head("PUT /put?key=a", length(8 * MIB), user));
+            connect(false).send(head("PUT /put?key=a", length(SlowClientTest.EIGHT_REGIONS), user));
         }
         awaitMetric("varve_requests_waiting_for_memory", 2);
         String value = LONG.substring(0, 100_000);
