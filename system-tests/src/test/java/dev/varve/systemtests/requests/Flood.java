@@ -28,7 +28,7 @@ final class Flood {
     static final Executor THREADS = task -> Thread.ofPlatform().daemon().start(task);
 
     /** The sizes that are tried, as parts of the value limit. */
-    private static final double[] PARTS = {1, 0.75, 0.5, 1 / 3.0, 0.25, 0.125, 1 / 64.0, 1 / 1024.0, 1 / 8192.0};
+    private static final double[] PARTS = {1, 0.99, 0.75, 0.5, 1 / 3.0, 0.25, 0.125, 1 / 64.0, 1 / 1024.0, 1 / 8192.0};
 
     private static final Pattern TOO_LARGE =
             Pattern.compile("(?s)41[34] .*|(-|4\\d\\d ).*(limit|too large|too long|exceeds|--memory|--max-).*");
@@ -112,7 +112,8 @@ final class Flood {
     /** Finds the size. Returns whether the request cannot be repeated on the same keys. */
     private boolean tryAlone() {
         Row row = form.wake() == null ? form.row() : form.wake();
-        for (double part : PARTS) {
+        // A request that waits is not tried alone. Its reply has the key beside the value, and needs room for that.
+        for (double part : Arrays.copyOfRange(PARTS, form.wake() == null ? 0 : 1, PARTS.length)) {
             value = text((int) (servers.valueBytesMax() * part / form.pieces()));
             plant(0);
             long before = storedBytes();
