@@ -18,6 +18,11 @@ final class Gathered<T> {
     private final List<T> elements = new ArrayList<>();
     private long heldBytes;
 
+    /** The memory of the largest element so far, and its index. */
+    private long largestBytes;
+
+    private int largest = -1;
+
     Gathered(KeyView view) {
         this.view = view;
     }
@@ -26,6 +31,10 @@ final class Gathered<T> {
         view.spend(1);
         view.hold(sizeBytes + OVERHEAD_BYTES);
         heldBytes += sizeBytes + OVERHEAD_BYTES;
+        if (sizeBytes > largestBytes) {
+            largestBytes = sizeBytes;
+            largest = elements.size();
+        }
         elements.add(element);
     }
 
@@ -33,9 +42,20 @@ final class Gathered<T> {
         return elements.size();
     }
 
-    /** Passes on all elements, and frees them. */
+    /**
+     * Passes on all elements, and frees them. The largest one stops counting when its turn comes. Otherwise a reply
+     * could not have an element of the largest size. The view still counts that as the row that was read.
+     */
     void drain(Consumer<T> action) {
-        elements.forEach(action);
+        for (int i = 0; i < elements.size(); i++) {
+            if (i == largest) {
+                view.hold(-largestBytes);
+                heldBytes -= largestBytes;
+            }
+            action.accept(elements.get(i));
+        }
+        largestBytes = 0;
+        largest = -1;
         elements.clear();
         view.hold(-heldBytes);
         heldBytes = 0;
