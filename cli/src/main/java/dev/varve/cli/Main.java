@@ -45,6 +45,7 @@ import java.util.SequencedMap;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -145,8 +146,21 @@ public final class Main implements Callable<Integer> {
             StopSignal.exitAtOnce();
             // To link the system's functions takes as long as to read the command line: another core does it meanwhile.
             Thread.ofPlatform().daemon().name("varve-link").start(Environment::system);
+        } else {
+            useTemporaryDirectory(System.getenv("TMPDIR"));
         }
         System.exit(execute(Console.system(), args));
+    }
+
+    /**
+     * The JVM ignores {@code TMPDIR}. The variable replaces the JVM's default on Linux and macOS, but not a directory
+     * that was given as a property. A server writes only to its data directory.
+     */
+    private static void useTemporaryDirectory(@Nullable String named) {
+        String present = System.getProperty("java.io.tmpdir");
+        if (named != null && !named.isEmpty() && (present.equals("/tmp") || present.startsWith("/var/folders/"))) {
+            System.setProperty("java.io.tmpdir", named);
+        }
     }
 
     /** Runs one command line and returns its exit code. */

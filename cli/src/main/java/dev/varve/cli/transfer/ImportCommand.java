@@ -269,7 +269,7 @@ public final class ImportCommand implements Callable<Integer> {
     /** Null if the user has no home directory. */
     private @Nullable Path journalFile() throws IOException {
         if (source.isStream()) {
-            return Files.createTempFile("varve-import-", ".journal");
+            return Files.createTempFile(MoveContext.temporaryDirectory(), "varve-import-", ".journal");
         }
         Path state = Paths.state(console.environment());
         if (state == null) {

@@ -155,7 +155,7 @@ final class SortedSummaries implements AutoCloseable {
         return new TransferException(
                 "The keys cannot be sorted in " + directory + ": "
                         + Wording.failure(cause).replaceFirst("\\.?$", ".")
-                        + " Name another directory with VARVE_JAVA_OPTS=-Djava.io.tmpdir=DIR.",
+                        + " Name another directory with TMPDIR.",
                 cause);
     }
 

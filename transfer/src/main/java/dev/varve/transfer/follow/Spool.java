@@ -166,8 +166,7 @@ final class Spool extends InputStream {
         } catch (IOException e) {
             if (!hasWarned) {
                 say.accept("Cannot buffer more of Redis's stream in " + disk + ": " + IoErrors.describe(e)
-                        + ". Redis now keeps the writes in its output buffer. To use another directory, set"
-                        + " VARVE_JAVA_OPTS=-Djava.io.tmpdir=DIR.");
+                        + ". Redis now keeps the writes in its output buffer. To use another directory, set TMPDIR.");
             }
             hasWarned = true;
             return false;

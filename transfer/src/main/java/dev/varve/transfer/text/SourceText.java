@@ -111,7 +111,7 @@ public final class SourceText implements AutoCloseable {
             return found;
         }
         FileChannel kept =
-                FileChannel.open(Files.createTempFile("varve-import-", ".json"), READ, WRITE, DELETE_ON_CLOSE);
+                FileChannel.open(Files.createTempFile(Path.of(System.getProperty("java.io.tmpdir")), "varve-import-", ".json"), READ, WRITE, DELETE_ON_CLOSE);
         readAhead.add(kept);
         OutputStream out = Channels.newOutputStream(kept);
         String end = "";

@@ -51,7 +51,7 @@ class SortedSummariesTest {
         try (SortedSummaries sorted = new SortedSummaries(directory.resolve("none"), 1)) {
             assertThatThrownBy(() -> sorted.add(KeySummary.of(new byte[1])))
                     .isInstanceOf(TransferException.class)
-                    .hasMessageContainingAll("none", "java.io.tmpdir");
+                    .hasMessageContainingAll("none", "TMPDIR");
         }
     }
 }

@@ -91,7 +91,7 @@ class SpoolTest {
     @Test
     void takesHalfOfASmallDiskAndThenWaitsForItsReader() throws Exception {
         try (Spool spool = start(disk(10L * Spool.BLOCK_BYTES, false))) {
-            assertThat(said.take()).contains("half of the free space", "java.io.tmpdir");
+            assertThat(said.take()).contains("half of the free space", "TMPDIR");
             assertThat(files.getFirst().size()).isEqualTo(5L * Spool.BLOCK_BYTES);
             assertDeliversAll(spool);
             assertThat(said).isEmpty();
