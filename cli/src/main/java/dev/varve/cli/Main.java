@@ -39,6 +39,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedMap;
@@ -48,7 +49,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Help;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.UsageMessageSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.Spec;
@@ -58,7 +61,16 @@ import tools.jackson.core.exc.JacksonIOException;
 /** Where the process begins: the root command, under which every other one stands. */
 @Command(
         name = "varve",
-        description = "A durable, ordered key/value store whose log is the database.",
+        description = {
+            "A durable, ordered key/value store whose log is the database.",
+            "",
+            "  varve server --resp        # serves HTTP at port 8080, and Redis at 6379",
+            "  varve put city Uppsala     # in another terminal",
+            "  varve get city",
+            "  varve range --prefix ci",
+            ""
+        },
+        commandListHeading = "",
         mixinStandardHelpOptions = true,
         versionProvider = VersionProvider.class,
         synopsisSubcommandLabel = "COMMAND",
@@ -82,7 +94,7 @@ public final class Main implements Callable<Integer> {
         }
     };
 
-    /** The commands by name, in the order of the help. */
+    /** The commands by name, in the order of the reference. */
     private static final SequencedMap<String, Function<Console, Object>> COMMANDS = new LinkedHashMap<>();
 
     static {
@@ -118,6 +130,18 @@ public final class Main implements Callable<Integer> {
         COMMANDS.put("shell", console -> new ShellCommand(console, PROGRAM));
         COMMANDS.put("completion", CompletionCommand::new);
     }
+
+    /** A heading of the help, and the names of its commands. */
+    private record Group(String heading, String names) {}
+
+    private static final List<Group> GROUPS = List.of(
+            new Group("Run a server", "server dev-cluster"),
+            new Group("Read and write keys", "put get range watch del incr batch shell"),
+            new Group("Move and back up data", "import export backup restore"),
+            new Group("Monitor", "doctor status top slow events du"),
+            new Group("Administer", "cluster shards quota user whoami secret"),
+            new Group("Check files", "inspect verify scrub"),
+            new Group("Other tools", "bench completion"));
 
     /** A command that takes more edits was hardly meant. */
     private static final int EDITS_MAX = 2;
@@ -206,6 +230,7 @@ public final class Main implements Callable<Integer> {
         CommandLine root = new CommandLine(new Main(console));
         commands.forEach((name, command) -> root.addSubcommand(name, command.apply(console)));
         addHelp(root);
+        root.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, Main::commandList);
         return root.setCaseInsensitiveEnumValuesAllowed(true)
                 .setExpandAtFiles(false) // Keys and values may begin with '@'.
                 .registerConverter(Duration.class, new Durations())
@@ -216,6 +241,16 @@ public final class Main implements Callable<Integer> {
                 .setExecutionStrategy(Main::run)
                 .setParameterExceptionHandler(Main::refuse)
                 .setExecutionExceptionHandler((exception, command, parsed) -> failed(console, exception));
+    }
+
+    private static String commandList(Help help) {
+        StringBuilder list = new StringBuilder();
+        for (Group group : GROUPS) {
+            Map<String, Help> commands = new LinkedHashMap<>(help.subcommands());
+            commands.keySet().retainAll(List.of(group.names.split(" ", -1)));
+            list.append(help.createHeading("%n%s:%n", group.heading)).append(help.commandList(commands));
+        }
+        return list.toString();
     }
 
     private static void addHelp(CommandLine parent) {
@@ -251,17 +286,29 @@ public final class Main implements Callable<Integer> {
         CommandLine command = exception.getCommandLine();
         Set<String> commands = command.getSubcommands().keySet();
         PrintWriter err = command.getErr();
+        String hint = exception instanceof UnmatchedArgumentException unmatched
+                        && !unmatched.getUnmatched().isEmpty()
+                ? Hints.of(command.getCommandSpec(), unmatched.getUnmatched().getFirst())
+                : null;
         if (exception instanceof UnmatchedArgumentException unmatched
                 && !commands.isEmpty()
                 && !unmatched.isUnknownOption()) {
             String name = unmatched.getUnmatched().getFirst();
-            String nearest = Spelling.nearest(commands, name);
-            err.println("varve: Unknown command '" + name + "'."
-                    + (Spelling.distance(nearest, name) <= EDITS_MAX ? " Did you mean '" + nearest + "'?" : ""));
+            String small = name.toLowerCase(Locale.ROOT);
+            String nearest = Spelling.nearest(commands, FURTHER_NAMES.getOrDefault(small, small));
+            int edits = Spelling.distance(nearest, FURTHER_NAMES.getOrDefault(small, small));
+            if (edits <= (hint == null ? EDITS_MAX : 0)) {
+                hint = "Did you mean '" + nearest + "'?";
+            }
+            err.println("varve: Unknown command '" + name + "'." + (hint == null ? "" : " " + hint));
         } else {
             String message = String.valueOf(exception.getMessage());
             err.println("varve: " + message + (message.endsWith(".") ? "" : "."));
-            UnmatchedArgumentException.printSuggestions(exception, err);
+            if (hint == null) {
+                UnmatchedArgumentException.printSuggestions(exception, err);
+            } else {
+                err.println(hint);
+            }
         }
         err.println("'" + command.getCommandSpec().qualifiedName() + " --help' lists "
                 + (commands.isEmpty() ? "its options." : "the commands."));

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -260,6 +261,34 @@ class CommandsTest {
         assertThat(shell.err()).startsWith("varve: Unknown command 'gte'. Did you mean 'get'?\n");
         assertThat(shell.run()).isEqualTo(ExitCode.USAGE);
         assertThat(shell.err()).as("which commands there are").contains("Usage: varve", "dev-cluster");
+    }
+
+    @Test
+    void theWordsOfRedisGetAHint() {
+        Map.of(
+                        "server --port 6379", "--resp PORT",
+                        "server --maxmemory=1gb", "--memory limits",
+                        "server --dir data", "Use --data.",
+                        "keys *", "'varve range --keys-only'",
+                        "set a 1 EX 10", "--ttl 10s",
+                        "set a 1 nx", "--if-absent",
+                        "get a -p 6379", "with --url",
+                        "hset h f 1", "with redis-cli",
+                        "SET a 1", "Did you mean 'put'?")
+                .forEach((line, hint) -> {
+                    assertThat(shell.run(line.split(" ", -1))).as(line).isEqualTo(ExitCode.USAGE);
+                    assertThat(shell.err()).as(line).contains(hint);
+                });
+    }
+
+    @Test
+    void theHelpBeginsWithExamplesAndHasEachCommandInOneGroup() {
+        assertThat(shell.run("--help")).isEqualTo(ExitCode.OK);
+        assertThat(shell.out()).containsSubsequence("varve put city", "Run a server:", "Monitor:", "Exit codes");
+        for (String command :
+                Main.commandLine(Console.system()).getSubcommands().keySet()) {
+            assertThat(shell.out()).containsOnlyOnce("\n  " + command + " ");
+        }
     }
 
     @Test

@@ -15,6 +15,7 @@ import java.net.http.HttpTimeoutException;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +26,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Thread safety: immutable except for {@link #preferred}, which is only a hint, and the volatile fields.
  */
 final class Servers implements AutoCloseable {
+
+    /** How the JDK's client shows such an answer. */
+    private static final Pattern REDIS_ERROR = Pattern.compile("Invalid status line: \"-[A-Z]+ ");
 
     private static final int UNAUTHENTICATED = 401;
 
@@ -171,6 +175,10 @@ final class Servers implements AutoCloseable {
                 if (e instanceof SSLException && isWithoutTls(urls.get(server))) {
                     unreachable = e;
                     continue;
+                } else if (isRedisError(e)) {
+                    unreachable = e;
+                    failed = urls.get(server);
+                    continue;
                 }
                 throw lost(call, upload, "the connection broke", e);
             } catch (InterruptedException e) {
@@ -206,8 +214,21 @@ final class Servers implements AutoCloseable {
                 : new InterruptedAnswerException(call + ": " + what + "; reading again does no harm.", cause);
     }
 
+    /** Returns whether the server has answered with an error of Redis's protocol, and so has not run the request. */
+    private static boolean isRedisError(@Nullable Throwable failure) {
+        for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+            if (REDIS_ERROR.matcher(String.valueOf(cause.getMessage())).find()) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     /** Explains why no server could be reached. Nothing was sent to any of them. */
     private String unreachable(URI failed, @Nullable IOException failure) {
+        if (isRedisError(failure)) {
+            return failed + " is a port for Redis clients (--resp). Use the server's HTTP port (--http), by default 8080.";
+        }
         String certificate = TlsFailure.explain(failed, failure);
         if (certificate != null) {
             return certificate;

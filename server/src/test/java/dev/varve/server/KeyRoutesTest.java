@@ -20,6 +20,16 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** The routes {@code /v1/key}, against a real server. */
 class KeyRoutesTest extends SharedServer {
 
+    @Test
+    void aKeyInThePathGetsAHint() throws IOException {
+        for (String path : List.of("/v1/key/city", "/v1/keys/city")) {
+            Answer answer = client.exchange(head("GET " + path));
+            assertProblem(answer, 404, "no-such-route");
+            assertThat(answer.text()).contains("use /v1/key?key=KEY");
+        }
+        assertThat(client.exchange(head("GET /v1/keyring")).text()).doesNotContain("?key=");
+    }
+
     private Answer send(String line, String body, String... headers) throws IOException {
         String length = "Content-Length: " + body.length() + "\r\n";
         String all = String.join("\r\n", headers) + (headers.length > 0 ? "\r\n" : "");

@@ -84,8 +84,8 @@ public final class ServeCommand implements Callable<Integer> {
             names = "--http",
             paramLabel = "HOST:PORT",
             defaultValue = "127.0.0.1:8080",
-            converter = HostPort.Converter.class,
-            description = "Address to listen on for clients. Port 0 selects a free port. Default: ${DEFAULT-VALUE}.")
+            converter = HostPort.HttpConverter.class,
+            description = "Address to listen on for clients. A bare port is one of 127.0.0.1. Port 0 selects a free port. Default: ${DEFAULT-VALUE}.")
     private HostPort http = new HostPort("127.0.0.1", 8080);
 
     @Mixin
@@ -96,8 +96,8 @@ public final class ServeCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "HOST:PORT",
             fallbackValue = "127.0.0.1:6379",
-            converter = HostPort.Converter.class,
-            description = "Also serve Redis clients at this address. Without a value: ${FALLBACK-VALUE}.")
+            converter = HostPort.RespConverter.class,
+            description = "Also serve Redis clients at this address, or this port of 127.0.0.1. Without a value: ${FALLBACK-VALUE}.")
     private @Nullable HostPort resp;
 
     @Mixin

@@ -9,6 +9,7 @@ import dev.varve.testkit.network.FreePort;
 import dev.varve.transfer.redis.RedisAddress;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -17,6 +18,14 @@ import org.junit.jupiter.api.Test;
 /** An import of an AOF needs the Redis port of Varve, and looks for it. */
 @Tag("proof")
 class RespFinderTest extends RedisFixture {
+
+    @Test
+    void theRedisPortInPlaceOfTheUrlIsNamed() {
+        for (String line : List.of("get city", "put city Uppsala", "range")) {
+            assertThat(shell.run((line + " --url " + resp()).split(" ", -1))).isEqualTo(ExitCode.FAILED);
+            assertThat(shell.err()).contains("is a port for Redis clients").doesNotContain("again", "may not");
+        }
+    }
 
     private String log = "";
 

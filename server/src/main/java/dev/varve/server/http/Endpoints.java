@@ -102,6 +102,17 @@ final class Endpoints {
         return resource;
     }
 
+    /** Returns the advice for a path that has no endpoints. */
+    static String remedy(String path) {
+        String routes = "The routes are " + paths() + ".";
+        return Stream.of(Routes.KEY, Routes.KEYS, Routes.READ, Routes.PUT, Routes.DELETE)
+                .filter(route -> path.startsWith(route + "/"))
+                .map(route -> route.equals(Routes.KEYS) ? Routes.KEY : route)
+                .map(route -> "A key is a parameter, not a part of the path: use " + route + "?key=KEY. " + routes)
+                .findFirst()
+                .orElse(routes);
+    }
+
     /** Lists all paths, for the message to a client that used an unknown one. */
     static String paths() {
         List<String> paths = RESOURCES.keySet().stream()

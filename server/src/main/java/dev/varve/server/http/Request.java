@@ -70,7 +70,7 @@ record Request(
             throw new ProblemException(
                     ErrorCode.NO_SUCH_ROUTE,
                     "There is no route \"" + shown(head.path()) + "\".",
-                    "The routes are " + Endpoints.paths() + ".");
+                    Endpoints.remedy(head.path()));
         }
         if (head.method().equals(Endpoints.OPTIONS)) {
             return new Request(
