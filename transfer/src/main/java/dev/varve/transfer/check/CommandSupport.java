@@ -78,7 +78,7 @@ public final class CommandSupport {
         }
         return switch (feature) {
             case REPLICATION -> REPLICATION;
-            case DIAGNOSTICS, SHUTDOWN -> OPERATION;
+            case DIAGNOSTICS, SHUTDOWN, BACKUPS -> OPERATION;
             case MIGRATION -> new Gap(Severity.WARNING, "Move keys with DUMP and RESTORE, or with 'varve export'.");
             case SWAPPING ->
                 new Gap(Severity.ERROR, "Change the programs to select the other database, or to use MOVE or RENAME.");
