@@ -142,7 +142,7 @@ class CollectionCommandsTest {
         for (String target : List.of("out.csv", "out.zip", "out/")) {
             assertThat(shell.run("export", directory + "/" + target)).isEqualTo(ExitCode.FAILED);
             assertThat(shell.err())
-                    .contains("'jobs': it holds a list", "0xff: it holds a set", "1 entries", "5 skipped");
+                    .contains("'jobs': it holds a list", "0xff: it holds a set", "1 entry", "5 skipped");
         }
         assertThat(directory.resolve("out/city")).hasContent("Turku");
     }
@@ -155,9 +155,9 @@ class CollectionCommandsTest {
         assertThat(out("get", "large", "-o", "json").equals(large)).isTrue();
         String exported = out("export", "-");
         assertThat(exported.lines().count()).isEqualTo(6);
-        assertThat(shell.err()).contains("Exported 1 entries");
+        assertThat(shell.err()).contains("Exported 1 entry");
         load(exported);
-        assertThat(shell.err()).contains("Imported 1 entries");
+        assertThat(shell.err()).contains("Imported 1 entry");
         assertThat(out("get", "large", "-o", "json").equals(large)).isTrue();
     }
 
@@ -173,7 +173,7 @@ class CollectionCommandsTest {
                 .getBytes(UTF_8));
 
         load(before + PARTS);
-        assertThat(shell.err()).contains("Imported 1 entries", "1 were there from an earlier run");
+        assertThat(shell.err()).contains("Imported 1 entry", "1 was there from an earlier run");
         assertThat(out("get", "done", "jobs", "-o", "raw")).isEqualTo("x\ny\na\nb\nc\n");
     }
 
@@ -229,7 +229,7 @@ class CollectionCommandsTest {
         })) {
             assertThat(tryImport(PARTS + "{'key':'z','value':'1'}", "--url", proxy.url()))
                     .isEqualTo(ExitCode.FAILED);
-            assertThat(shell.err()).contains("the list 'jobs': this server is too old", "1 entries", "1 refused");
+            assertThat(shell.err()).contains("the list 'jobs': this server is too old", "1 entry", "1 refused");
             assertThat(out("export", "-", "--url", proxy.url())).isEqualTo("{'key':'z','value':'1'}\n");
             assertThat(out("range", "--count-only", "--url", proxy.url())).isEqualTo("1\n");
         }

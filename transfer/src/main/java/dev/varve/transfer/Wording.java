@@ -53,6 +53,11 @@ public final class Wording {
         return String.format(Locale.ROOT, "%,d %s", number, number == 1 ? singular : plural);
     }
 
+    /** Returns a number of entries. It has no separators, since scripts read the summary of a command. */
+    public static String entries(long number) {
+        return number + (number == 1 ? " entry" : " entries");
+    }
+
     /** A duration as an option takes it. */
     public static String duration(Duration duration) {
         long millis = duration.toMillis();

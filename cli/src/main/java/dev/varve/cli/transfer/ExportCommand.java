@@ -17,6 +17,7 @@ import dev.varve.client.VarveClient;
 import dev.varve.transfer.Meter;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.PartFile;
+import dev.varve.transfer.Wording;
 import dev.varve.transfer.csv.CsvSink;
 import dev.varve.transfer.exporter.Exporter;
 import dev.varve.transfer.exporter.Sink;
@@ -287,7 +288,7 @@ public final class ExportCommand implements Callable<Integer> {
             return "Nothing was exported.";
         }
         String after = keys.encoding().encode(last);
-        return exporter.written() + " entries were exported. To export the rest (from a later snapshot), "
+        return Wording.entries(exporter.written()) + (exporter.written() == 1 ? " was" : " were") + " exported. To export the rest (from a later snapshot), "
                 + (after != null
                         ? "add --after '" + after + "'."
                         : "use --key-encoding hex" + hex("--prefix", range.prefix())
@@ -300,9 +301,9 @@ public final class ExportCommand implements Callable<Integer> {
     }
 
     private void report(Exporter exporter, long startedNanos) {
-        console.say("Exported %d entries, %s, in %.1f s%s%s"
+        console.say("Exported %s, %s, in %.1f s%s%s"
                 .formatted(
-                        exporter.written(),
+                        Wording.entries(exporter.written()),
                         Sizes.show(exporter.writtenBytes()),
                         (console.ticker().nanos() - startedNanos) / 1e9,
                         exporter.refused() == 0 ? "" : ", " + exporter.refused() + " skipped",

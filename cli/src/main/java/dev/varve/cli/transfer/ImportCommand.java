@@ -4,6 +4,7 @@ import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.ExitCode;
+import dev.varve.cli.Failure;
 import dev.varve.cli.Paths;
 import dev.varve.cli.Progress;
 import dev.varve.cli.Sizes;
@@ -13,6 +14,8 @@ import dev.varve.client.RangeQuery;
 import dev.varve.client.VarveClient;
 import dev.varve.protocol.Finding;
 import dev.varve.protocol.FindingsReport;
+import dev.varve.protocol.RespStatus;
+import dev.varve.protocol.Routes;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.Wording;
 import dev.varve.transfer.check.DataCheck;
@@ -27,6 +30,7 @@ import dev.varve.transfer.importer.Journal;
 import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.redis.RedisScope;
+import dev.varve.transfer.redis.RedisSource;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -58,6 +62,7 @@ import picocli.CommandLine.Option;
 public final class ImportCommand implements Callable<Integer> {
 
     private static final int PARALLEL_MAX = 1024;
+    private static final int OK = 200;
 
     private final Console console;
 
@@ -156,6 +161,10 @@ public final class ImportCommand implements Callable<Integer> {
 
     private int transfer(Source items, @Nullable RedisScope scope) throws IOException {
         try (VarveClient client = connection.connect(connection.url(), Outage.clientOptions(wait))) {
+            if (items instanceof RedisSource redis && redis.wouldReadItsOwnWrites(() -> incarnation(client))) {
+                throw new Failure(source.name() + " is a Redis port of the store at " + connection.url()
+                        + ", so the import would copy that store onto itself. Name the Redis that has the data.");
+            }
             MoveContext context = scope == null ? null : MoveContext.of(console, connection, move, scope, client, wait);
             if (context != null && move.verifies()) {
                 return new Verification(context, leaveOut.allowed()).run(items);
@@ -167,6 +176,12 @@ public final class ImportCommand implements Callable<Integer> {
                 return run(items, journal, client, end);
             }
         }
+    }
+
+    /** Returns an empty text if the server does not tell. */
+    private static String incarnation(VarveClient client) {
+        VarveClient.Page page = client.page(Routes.RESP);
+        return page.status() == OK ? RespStatus.parse(page.text()).incarnation() : "";
     }
 
     /** Protects the keys of a move that still runs, and those of one that programs may have switched to. */
@@ -192,7 +207,7 @@ public final class ImportCommand implements Callable<Integer> {
         Path file = journal.file();
         console.say("Importing " + source.name() + " into " + connection.url()
                 + (file == null ? "" : ", journal " + file)
-                + (journal.count() == 0 ? "" : ", which lists " + journal.count() + " entries already"));
+                + (journal.count() == 0 ? "" : ", which lists " + Wording.entries(journal.count()) + " already"));
         items.remarks().forEach(console::say);
         long started = console.ticker().nanos();
         Importer.Result result;
@@ -214,13 +229,13 @@ public final class ImportCommand implements Callable<Integer> {
             throw e;
         }
         double seconds = (console.ticker().nanos() - started) / 1e9;
-        console.say("Imported %d entries, %s, in %.1f s (%.0f entries/s)%s%s"
+        console.say("Imported %s, %s, in %.1f s (%.0f entries/s)%s%s"
                 .formatted(
-                        result.sent(),
+                        Wording.entries(result.sent()),
                         Sizes.show(result.sentBytes()),
                         seconds,
                         result.sent() / seconds,
-                        result.skipped() == 0 ? "" : ", " + result.skipped() + " were there from an earlier run",
+                        result.skipped() == 0 ? "" : ", " + result.skipped() + (result.skipped() == 1 ? " was" : " were") + " there from an earlier run",
                         result.refused() == 0 ? "" : ", " + result.refused() + " refused"));
         items.findings().forEach(console::say);
         journal.delete();
@@ -238,7 +253,7 @@ public final class ImportCommand implements Callable<Integer> {
     /** What is done, and how to go on. */
     private String whereItStands(Journal journal) {
         Path file = journal.file();
-        return journal.count() + " entries are acknowledged. "
+        return Wording.entries(journal.count()) + (journal.count() == 1 ? " is" : " are") + " acknowledged. "
                 + (file == null
                         ? "The same command starts again from the beginning."
                         : "To continue, correct the cause and run the same command again"

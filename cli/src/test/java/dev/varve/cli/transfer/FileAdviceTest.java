@@ -234,13 +234,13 @@ class FileAdviceTest extends AdviceFixture {
         works("import ./in.ndjson");
         interruptImport();
         works("import ./in.ndjson --resume ./journal");
-        assertThat(said()).contains("1 were there from an earlier run");
+        assertThat(said()).contains("1 was there from an earlier run");
 
         shell.input((ENTRY + "?").getBytes(UTF_8));
         fails("import -");
         shell.input((ENTRY + ENTRY.replace("\"a\"", "\"b\"")).getBytes(UTF_8));
         works("import - " + advised("with (--resume \\S+)\\.( |$)"));
-        assertThat(said()).contains("1 were there from an earlier run");
+        assertThat(said()).contains("1 was there from an earlier run");
         takeKeys("a", "b");
     }
 }

@@ -260,7 +260,7 @@ class LongStringsTest extends FollowFixture {
         try (Tripwire wire = new Tripwire(redis.port(), "\n" + 5 * StringItem.BYTES, () -> send(redis, change))) {
             run(ExitCode.FAILED, "import", "redis://:s3cret@127.0.0.1:" + wire.port(), "--leave-out", "writes");
         }
-        assertThat(shell.err()).contains("changed while they were read: 1 keys, such as 'long'");
+        assertThat(shell.err()).contains("changed while they were read: 1 key, such as 'long'");
     }
 
     @ParameterizedTest

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.cli.ExitCode;
 import dev.varve.transfer.redis.RedisAddress;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -115,6 +116,26 @@ class MirrorTest extends RedisFixture {
             call(redis, "HPERSIST large FIELDS 1 f600");
             run(ExitCode.FAILED, "import", url, "--verify");
         }
+    }
+
+    @Test
+    void theStoreIsNotCopiedOntoItself() throws Exception {
+        call(varve(), "SET a 1");
+        String own = "redis://" + resp();
+        for (String line : List.of(
+                own,
+                own + " --all-databases --mirror --yes",
+                own + " --verify",
+                own + " --match a*",
+                own + " --prefix copy/",
+                own + "/3 --prefix @redis-db/3/")) {
+            run(ExitCode.FAILED, ("import " + line).split(" ", -1));
+            assertThat(shell.err()).as(line).contains("copy that store onto itself");
+        }
+        assertThat(call(varve(), "DBSIZE")).isEqualTo("1");
+
+        run(ExitCode.OK, "import", own, "--match", "a*", "--prefix", "copy/", "--leave-out", "writes");
+        assertThat(shell.err()).contains("Imported 1 entry,");
     }
 
     /** Varve does not count the hashes whose fields expire. */

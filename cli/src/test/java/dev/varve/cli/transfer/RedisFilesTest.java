@@ -64,7 +64,7 @@ class RedisFilesTest extends RedisFixture {
 
         shell.input(Files.readAllBytes(truncated));
         run(ExitCode.FAILED, "import", "-", "--prefix", "p/", "--match", "c*");
-        assertThat(shell.err()).contains("standard input is truncated", "1 entries are acknowledged");
+        assertThat(shell.err()).contains("standard input is truncated", "1 entry is acknowledged");
         assertThat(stored()).containsKey("@redis-db/3/p/city");
     }
 

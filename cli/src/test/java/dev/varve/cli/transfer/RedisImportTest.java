@@ -203,7 +203,7 @@ class RedisImportTest extends RedisFixture {
                 }
             }
         }
-        assertThat(omissions.findings()).singleElement().asString().contains("changed while", "1 keys", "'queue'");
+        assertThat(omissions.findings()).singleElement().asString().contains("changed while", "1 key,", "'queue'");
         assertThat(parts)
                 .extracting(part -> part.part() + ": " + part.items().size())
                 .containsExactly("0: 64", "0: 0");
@@ -226,7 +226,7 @@ class RedisImportTest extends RedisFixture {
                     .isEqualTo(ExitCode.FAILED);
             answering.join(TIMEOUT);
         }
-        assertThat(shell.err()).contains("Imported 1 entries", "1 ReJSON-RL, such as 'doc'");
+        assertThat(shell.err()).contains("Imported 1 entry", "1 ReJSON-RL, such as 'doc'");
         assertThat(shell.run("export", "-", "--url", url(server))).isEqualTo(ExitCode.OK);
         assertThat(shell.out().replace('"', '\'')).contains("'items':[['f','v','4000000000000'],['g','v']]");
     }

@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.varve.client.CollectionPart;
 import dev.varve.protocol.ItemsJson;
 import dev.varve.protocol.ParameterText;
+import dev.varve.protocol.RespStatus;
 import dev.varve.redis.Database;
 import dev.varve.redis.StringItem;
 import dev.varve.storage.StoreOptions;
@@ -34,6 +35,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 
@@ -170,6 +172,22 @@ public final class RedisSource implements Source {
             close();
             throw e;
         }
+    }
+
+    /**
+     * Returns whether this source is the target itself, and the import writes keys that it also reads. A copy into
+     * another database is possible, and so is one of some keys to a prefix.
+     *
+     * @param incarnation returns that of the target's store. It is called only if the source is a Varve
+     */
+    public boolean wouldReadItsOwnWrites(Supplier<String> incarnation) {
+        String own = info.fields().get(RespStatus.INFO_FIELD);
+        Database written = Database.ofKey(prefix, Database.COUNT);
+        boolean isSameDatabase = allDatabases || written.number() == address.database();
+        return own != null
+                && isSameDatabase
+                && (match == null || written.name(prefix).length == 0)
+                && own.equals(incarnation.get());
     }
 
     /** Returns the further databases with keys. */
