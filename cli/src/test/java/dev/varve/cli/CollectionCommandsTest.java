@@ -141,8 +141,7 @@ class CollectionCommandsTest {
         load(ALL_TYPES);
         for (String target : List.of("out.csv", "out.zip", "out/")) {
             assertThat(shell.run("export", directory + "/" + target)).isEqualTo(ExitCode.FAILED);
-            assertThat(shell.err())
-                    .contains("'jobs': it holds a list", "0xff: it holds a set", "1 entry", "5 skipped");
+            assertThat(shell.err()).contains("'jobs': it holds a list", "0xff: it holds a set", "1 entry", "5 skipped");
         }
         assertThat(directory.resolve("out/city")).hasContent("Turku");
     }

@@ -227,7 +227,8 @@ final class Servers implements AutoCloseable {
     /** Explains why no server could be reached. Nothing was sent to any of them. */
     private String unreachable(URI failed, @Nullable IOException failure) {
         if (isRedisError(failure)) {
-            return failed + " is a port for Redis clients (--resp). Use the server's HTTP port (--http), by default 8080.";
+            return failed
+                    + " is a port for Redis clients (--resp). Use the server's HTTP port (--http), by default 8080.";
         }
         String certificate = TlsFailure.explain(failed, failure);
         if (certificate != null) {

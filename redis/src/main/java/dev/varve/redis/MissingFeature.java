@@ -28,11 +28,12 @@ public enum MissingFeature {
     MOVES_OF_MANY(
             "moving several elements, or members of sorted sets, at once. Use LMOVE, or ZREM and ZADD, in a script",
             "b?lmovem|b?zmove|zmovemember"),
-    SET_COUNTS("counting a union or a difference. Use SUNIONSTORE or SDIFFSTORE, which return the count", "s(union|diff)card"),
+    SET_COUNTS(
+            "counting a union or a difference. Use SUNIONSTORE or SDIFFSTORE, which return the count",
+            "s(union|diff)card"),
     HASH_IMPORT("importing compact hashes. Use HSET in a pipeline", "himport"),
     EXPIRING_MEMBERS(
-            "members of sets that expire. Use a hash with HEXPIRE",
-            "saddex|sp?expire(at|time)?|sp?ttl|spersist"),
+            "members of sets that expire. Use a hash with HEXPIRE", "saddex|sp?expire(at|time)?|sp?ttl|spersist"),
     BIT_LISTS("listing the offsets of bits. Use BITPOS or GETRANGE", "bitrangeintarray"),
     PROTECTED_KEYS("protecting single keys. Only a quota evicts keys, so keep them outside of its prefix", "bless"),
     BACKUPS("Redis's backups. Use varve backup", "backup");

@@ -30,8 +30,10 @@ class TemporaryFilesTest {
     private String importFromPipe(Path tmpdir, List<String> jvmOptions) throws Exception {
         String url = "--url=http://127.0.0.1:" + FreePort.find();
         Path output = directory.resolve("output");
-        ProcessBuilder builder = new ProcessBuilder(Program.command(jvmOptions, List.of("import", "-", "--wait=1ms", url)))
-                .redirectInput(Files.writeString(directory.resolve("input"), "{\"key\":\"a\",\"value\":\"1\"}").toFile())
+        ProcessBuilder builder = new ProcessBuilder(
+                        Program.command(jvmOptions, List.of("import", "-", "--wait=1ms", url)))
+                .redirectInput(Files.writeString(directory.resolve("input"), "{\"key\":\"a\",\"value\":\"1\"}")
+                        .toFile())
                 .redirectErrorStream(true)
                 .redirectOutput(output.toFile());
         builder.environment().put("TMPDIR", tmpdir.toString());

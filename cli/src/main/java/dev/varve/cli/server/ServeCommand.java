@@ -85,7 +85,8 @@ public final class ServeCommand implements Callable<Integer> {
             paramLabel = "HOST:PORT",
             defaultValue = "127.0.0.1:8080",
             converter = HostPort.HttpConverter.class,
-            description = "Address to listen on for clients. A bare port is one of 127.0.0.1. Port 0 selects a free port. Default: ${DEFAULT-VALUE}.")
+            description =
+                    "Address to listen on for clients. A bare port is one of 127.0.0.1. Port 0 selects a free port. Default: ${DEFAULT-VALUE}.")
     private HostPort http = new HostPort("127.0.0.1", 8080);
 
     @Mixin
@@ -97,7 +98,8 @@ public final class ServeCommand implements Callable<Integer> {
             paramLabel = "HOST:PORT",
             fallbackValue = "127.0.0.1:6379",
             converter = HostPort.RespConverter.class,
-            description = "Also serve Redis clients at this address, or this port of 127.0.0.1. Without a value: ${FALLBACK-VALUE}.")
+            description =
+                    "Also serve Redis clients at this address, or this port of 127.0.0.1. Without a value: ${FALLBACK-VALUE}.")
     private @Nullable HostPort resp;
 
     @Mixin

@@ -288,7 +288,8 @@ public final class ExportCommand implements Callable<Integer> {
             return "Nothing was exported.";
         }
         String after = keys.encoding().encode(last);
-        return Wording.entries(exporter.written()) + (exporter.written() == 1 ? " was" : " were") + " exported. To export the rest (from a later snapshot), "
+        return Wording.entries(exporter.written()) + (exporter.written() == 1 ? " was" : " were")
+                + " exported. To export the rest (from a later snapshot), "
                 + (after != null
                         ? "add --after '" + after + "'."
                         : "use --key-encoding hex" + hex("--prefix", range.prefix())

@@ -235,7 +235,10 @@ public final class ImportCommand implements Callable<Integer> {
                         Sizes.show(result.sentBytes()),
                         seconds,
                         result.sent() / seconds,
-                        result.skipped() == 0 ? "" : ", " + result.skipped() + (result.skipped() == 1 ? " was" : " were") + " there from an earlier run",
+                        result.skipped() == 0
+                                ? ""
+                                : ", " + result.skipped() + (result.skipped() == 1 ? " was" : " were")
+                                        + " there from an earlier run",
                         result.refused() == 0 ? "" : ", " + result.refused() + " refused"));
         items.findings().forEach(console::say);
         journal.delete();

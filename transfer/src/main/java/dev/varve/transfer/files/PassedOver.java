@@ -38,7 +38,8 @@ final class PassedOver {
     List<String> remarks() {
         return ofMac == 0
                 ? List.of()
-                : List.of("Skipping " + ofMac + (ofMac == 1 ? " file" : " files") + " that macOS adds (" + MAC_FILE + ", " + MAC_FOLDER + ").");
+                : List.of("Skipping " + ofMac + (ofMac == 1 ? " file" : " files") + " that macOS adds (" + MAC_FILE
+                        + ", " + MAC_FOLDER + ").");
     }
 
     List<Loss> losses() {

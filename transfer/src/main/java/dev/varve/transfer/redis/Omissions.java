@@ -59,7 +59,9 @@ public final class Omissions {
 
     /** Returns the end of a sentence: how many keys have this reason, and some of them. */
     public String keys(Reason reason) {
-        return counts.get(reason) + (counts.getOrDefault(reason, 0L) == 1 ? " key" : " keys") + such(named.getOrDefault(reason, List.of()));
+        return counts.get(reason)
+                + (counts.getOrDefault(reason, 0L) == 1 ? " key" : " keys")
+                + such(named.getOrDefault(reason, List.of()));
     }
 
     private static String such(List<String> examples) {

@@ -110,8 +110,11 @@ public final class SourceText implements AutoCloseable {
         if (found || isWhole(head)) {
             return found;
         }
-        FileChannel kept =
-                FileChannel.open(Files.createTempFile(Path.of(System.getProperty("java.io.tmpdir")), "varve-import-", ".json"), READ, WRITE, DELETE_ON_CLOSE);
+        FileChannel kept = FileChannel.open(
+                Files.createTempFile(Path.of(System.getProperty("java.io.tmpdir")), "varve-import-", ".json"),
+                READ,
+                WRITE,
+                DELETE_ON_CLOSE);
         readAhead.add(kept);
         OutputStream out = Channels.newOutputStream(kept);
         String end = "";
