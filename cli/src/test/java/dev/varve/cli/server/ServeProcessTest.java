@@ -257,7 +257,7 @@ class ServeProcessTest {
         Shell shell = new Shell();
         String data = directory.resolve("none").toString();
         for (String wrong : List.of(
-                "--http=8080",
+                "--http=localhost",
                 "--max-value-bytes=1TiB",
                 "--memory=1k",
                 "--node-id=a b",
