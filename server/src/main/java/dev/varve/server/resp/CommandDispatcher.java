@@ -126,8 +126,11 @@ final class CommandDispatcher {
     private void fail(Failed failed, boolean accepted) {
         // Before a command is accepted, and in a login, LOADING can only mean that the users are unknown.
         boolean lacksUsers = failed.error.startsWith(Errors.LOADING) && (!accepted || failed.command.isOpen());
-        long nanos =
-                lacksUsers ? WhileLoading.of(failed.command, failed.arguments).waitNanos(connection.requestNanos()) : 0;
+        long nanos = lacksUsers
+                ? WhileLoading.of(failed.command, failed.arguments)
+                        .waitNanos(
+                                connection.requestNanos(), connection.server().isInCluster())
+                : 0;
         if (nanos > 0) {
             waiting = failed;
             waitEndsNanos = failed.request.startNanos() + nanos;

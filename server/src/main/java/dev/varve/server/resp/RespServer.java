@@ -49,6 +49,7 @@ final class RespServer extends PortContext {
     private final RespOptions options;
     private final Scripts scripts;
     private final Configuration configuration;
+    private final boolean isInCluster;
     private final long firstId;
     private final String version;
     private final long startSeconds;
@@ -96,6 +97,7 @@ final class RespServer extends PortContext {
         this.nodeCounts = new NodeCounts(loops.metrics(), loops.network().now());
         this.runId = runId(wallClock.instant(), loops.network().now());
         this.commandCounts = new CommandCounts(loops.metrics());
+        this.isInCluster = all.cluster() != null;
         this.firstId = all.cluster() == null ? 0 : IDS_OF_NODE * random.nextLong(1, 1_000_000);
         this.scripts = scripts;
         this.version = version;
@@ -114,6 +116,10 @@ final class RespServer extends PortContext {
     /** 40 hexadecimal digits that differ for each start of a node. */
     String runId() {
         return runId;
+    }
+
+    boolean isInCluster() {
+        return isInCluster;
     }
 
     int connectionsMax() {

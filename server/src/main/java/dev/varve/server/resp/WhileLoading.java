@@ -42,11 +42,11 @@ enum WhileLoading {
         };
     }
 
-    /** Returns for how long the command waits; 0 if it does not. */
-    long waitNanos(long requestNanos) {
+    /** Returns for how long the command waits; 0 if it does not. A single server has no other node to ask. */
+    long waitNanos(long requestNanos, boolean isInCluster) {
         return switch (this) {
             case WAITS -> requestNanos;
-            case WAITS_BRIEFLY -> Math.min(BRIEF_NANOS, requestNanos);
+            case WAITS_BRIEFLY -> isInCluster ? Math.min(BRIEF_NANOS, requestNanos) : requestNanos;
             case ANSWERED, REFUSED -> 0;
         };
     }
