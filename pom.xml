@@ -756,10 +756,11 @@
       </build>
     </profile>
     <profile>
-      <!-- The formatter parses with the javac of Maven's own JDK, and an older one does not know today's syntax. -->
+      <!-- The formatter parses with the javac of Maven's own JDK, and an older one does not know today's syntax. It
+           also uses internals of javac, which later versions have changed. -->
       <id>format</id>
       <activation>
-        <jdk>[25,)</jdk>
+        <jdk>[25,26)</jdk>
       </activation>
       <build>
         <plugins>
