@@ -22,7 +22,8 @@ import java.util.concurrent.Executor;
  *
  * <p>So each {@link Purpose} has a <em>sure part</em>, which earlier purposes cannot take. A wait for at most that part
  * ends when other work of the same purpose ends. The accounts of a purpose are served in order. Only one that wants
- * more than the sure part lets later ones pass, since these may hold what it waits for.
+ * more than the sure part, or than a lone request has left of it, lets later ones pass. These may hold what it waits
+ * for.
  *
  * <p>A limit must not stop all work of its purpose. So a lone account may exceed the part of transfers or of requests.
  * And the node's own work always goes on: its first account is served even beyond the capacity.
@@ -240,7 +241,11 @@ public final class Allocator {
     }
 
     /** Only requests and their work can hold memory that an earlier waiter of their purpose needs. */
+    @GuardedBy("this")
     private boolean holdsLine(Account waiter) {
+        if (waiter.purpose == Purpose.WORK && usedBytes(Purpose.REQUEST) + waiter.wantedBytes > clientBytes) {
+            return false; // A request must end first, and its work may be further back.
+        }
         return waiter.wantedBytes <= sureBytes(waiter.purpose) || bytesMax(waiter.purpose) == UNLIMITED_BYTES;
     }
 

@@ -113,6 +113,24 @@ class AllocatorTest {
         assertThat(grants(Purpose.REQUEST, 72 * MIB)).isFalse();
     }
 
+    /** The lone request has taken some of the sure part of work, which only the end of the other request frees. */
+    @Test
+    void workThatWaitsForTheEndOfARequestLetsTheWorkOfThatRequestPass() {
+        Account smallRequest = holding(Purpose.REQUEST, 6);
+        holding(Purpose.REQUEST, 30);
+        Account running = holding(Purpose.WORK, 36);
+        waiting(Purpose.WORK, 40, "large run");
+        Account smallRun = waiting(Purpose.WORK, 12, "small run");
+
+        running.close();
+        assertThat(served).containsExactly("small run");
+        assertThat(grants(Purpose.WORK, MIB)).isTrue();
+
+        smallRun.close();
+        smallRequest.close();
+        assertThat(served).containsExactly("small run", "large run");
+    }
+
     @Test
     void theNodesOwnWorkAlwaysGoesOnAndClientsWaitForIt() {
         Account reads = holding(Purpose.WORK, 72);
