@@ -7,13 +7,16 @@ import dev.varve.commands.RequestId;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.shards.WrongShard;
 import dev.varve.commands.sharing.FairBudget;
+import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.replication.node.Replica;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.memory.Allocator;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -66,6 +69,9 @@ public final class CommandRouter {
 
     private static final long RETRY_MILLIS = 20;
 
+    /** The message of a smaller command needs no memory that the leader could refuse. */
+    private static final int REFUSABLE_BYTES_MIN = Allocator.LARGE_BYTES / 2;
+
     /**
      * A command that waits for a leader is failed this long before its deadline, so that the answer arrives in time.
      */
@@ -109,6 +115,10 @@ public final class CommandRouter {
     /** The forwarded commands that have overtaken others. They do not count among {@link #forwarded}. */
     @GuardedBy("lock")
     private final List<RoutedCommand> inSparePlaces = new ArrayList<>();
+
+    /** The large forwarded commands after which their tenants have sent nothing. A repetition keeps their order. */
+    @GuardedBy("lock")
+    private final Map<Tenant, RoutedCommand> sentLast = new HashMap<>();
 
     /** Null unless long work holds up the forwarded commands. */
     @GuardedBy("lock")
@@ -193,10 +203,8 @@ public final class CommandRouter {
         /** Returns whether the command has advanced lately, so that its call must not time out. */
         boolean advances();
 
-        /** Returns whether no later command of its tenant is sent before its answer. */
-        default boolean travelsAlone() {
-            return false;
-        }
+        /** The leader has not accepted the command for lack of room. It may have accepted a later one. */
+        void busy(String why);
     }
 
     /**
@@ -379,20 +387,59 @@ public final class CommandRouter {
         try {
             stopping = closed;
             if (!stopping) {
-                // It must stay ahead of the later commands of its tenant, so it cannot wait for room or places.
-                enqueue(routed);
-                room.charge(routed);
                 places.charge(routed.tenant(), routed.places());
-                place(routed);
-                overtaking = null; // It has not seen this command.
-                refusing |= isRefusal(routed);
-                retryLater();
+                enqueueAgain(routed);
             }
         } finally {
             lock.unlock();
         }
         if (stopping) {
             routed.end(new StoreException(Kind.CLOSED, "the node stops, or replaces its store"));
+        }
+    }
+
+    /** The command must stay ahead of the later ones of its tenant, so it cannot wait for room. It has its places. */
+    @GuardedBy("lock")
+    private void enqueueAgain(RoutedCommand routed) {
+        enqueue(routed);
+        room.charge(routed);
+        place(routed);
+        overtaking = null; // It has not seen this command.
+        refusing |= isRefusal(routed);
+        retryLater();
+    }
+
+    /**
+     * Queues a forwarded command again without freeing its places, which a later command of its tenant would take.
+     *
+     * @param doubt why the command may have been applied; null if it certainly was not
+     * @return false if nothing was changed. The command may then be elsewhere, or the router may be closed
+     */
+    boolean takeBack(RoutedCommand routed, @Nullable StoreException doubt) {
+        lock.lock();
+        try {
+            if (closed || !forwarded.remove(routed)) {
+                return false;
+            }
+            routed.doubt(doubt);
+            forwardedPlaces -= routed.places();
+            sentLast.remove(routed.tenant(), routed);
+            room.releaseKept(routed);
+            enqueueAgain(routed);
+            return true;
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Like {@link #takeBack}, for a large command that was not accepted, and that no later one can have passed. */
+    boolean takeBackIfLast(RoutedCommand routed) {
+        lock.lock();
+        try {
+            boolean isLast = routed.places() == FORWARDED_MAX || routed.equals(sentLast.get(routed.tenant()));
+            return isLast && takeBack(routed, null);
+        } finally {
+            lock.unlock();
         }
     }
 
@@ -565,6 +612,11 @@ public final class CommandRouter {
     @GuardedBy("lock")
     private void send(@Nullable String leader, RoutedCommand next) {
         next.target = leader;
+        if (next.sizeBytes >= REFUSABLE_BYTES_MIN) {
+            sentLast.put(next.tenant(), next);
+        } else if (!sentLast.isEmpty()) {
+            sentLast.remove(next.tenant());
+        }
         room.keepIfShared(next);
         next.forwardedNanos = ticker.nanos();
         next.longUntilNanos = next.forwardedNanos;
@@ -629,6 +681,9 @@ public final class CommandRouter {
                 places.release(routed.tenant(), routed.places());
             } else {
                 known = inSparePlaces.remove(routed);
+            }
+            if (routed.sizeBytes >= REFUSABLE_BYTES_MIN) {
+                sentLast.remove(routed.tenant(), routed);
             }
             room.releaseKept(routed);
             more = !waiting.isEmpty();

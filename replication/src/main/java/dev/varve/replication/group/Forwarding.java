@@ -120,14 +120,7 @@ public abstract class Forwarding implements CommandRouter.Ways {
             @Override
             public void busy(String why) {
                 ended.run();
-                if (arrival.travelsAlone()) {
-                    arrival.lost(true, why);
-                    return;
-                }
-                // The command fails, since a later one of its connection may have passed it.
-                arrival.answered(new Outcome.Failed(new StoreException(
-                        StoreException.Kind.OVERLOADED,
-                        "the leader is overloaded (" + why + "); nothing was written. Try again later")));
+                arrival.busy(why);
             }
 
             @Override

@@ -96,11 +96,6 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
         return Math.clamp(Math.ceilDiv(heapBytes, router.placeBytes), 1, CommandRouter.FORWARDED_MAX);
     }
 
-    @Override
-    public boolean travelsAlone() {
-        return places() == CommandRouter.FORWARDED_MAX;
-    }
-
     /** See {@link ForwardingTurns}. */
     boolean needsTurn() {
         return sizeBytes > ForwardingTurns.FREE_BYTES;
@@ -161,9 +156,11 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
         }
     }
 
-    /** Records that the command may have been applied. */
-    private void doubt(StoreException why) {
-        if (ambiguity == null && command.has(EncodedOperation::isRepeatedUntilKnown)) {
+    /** Records why the command may have been applied. Does nothing without a reason. */
+    void doubt(@Nullable StoreException why) {
+        if (why == null) {
+            return;
+        } else if (ambiguity == null && command.has(EncodedOperation::isRepeatedUntilKnown)) {
             deadlineNanos = router.ticker.nanos() + REPEATED_NANOS;
         }
         ambiguity = why;
@@ -234,14 +231,22 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
 
     @Override
     public void lost(boolean unsent, String why) {
-        if (!router.arrived(this)) {
-            return;
+        StoreException unknown = unsent
+                ? null
+                : new StoreException(
+                        Kind.OUTCOME_UNKNOWN,
+                        "the leader did not answer a forwarded write, which may have been applied: " + why);
+        if (!router.takeBack(this, unknown) && router.arrived(this)) {
+            doubt(unknown);
+            router.await(this);
         }
-        if (!unsent) {
-            doubt(new StoreException(
-                    Kind.OUTCOME_UNKNOWN,
-                    "the leader did not answer a forwarded write, which may have been applied: " + why));
+    }
+
+    @Override
+    public void busy(String why) {
+        if (!router.takeBackIfLast(this)) {
+            answered(new Outcome.Failed(new StoreException(
+                    Kind.OVERLOADED, "the leader is overloaded (" + why + "); nothing was written. Try again later")));
         }
-        router.await(this);
     }
 }

@@ -238,6 +238,39 @@ class CommandRouterTest {
     }
 
     @Test
+    void aLargeWriteThatComesBackStaysAheadOfTheNextWriteOfItsKey() {
+        leader = "n1";
+        submit("large", Commands.put("k".getBytes(UTF_8), new byte[10 << 20]));
+        submit("small", Commands.put("k".getBytes(UTF_8), new byte[1]));
+
+        arrivals.getFirst().lost(true, "it has got no turn");
+        runDelayed();
+        arrivals.getLast().busy("no memory");
+        runDelayed();
+
+        assertThat(arrivals).hasSize(3).containsOnly(arrivals.getFirst());
+        arrivals.getLast().answered(new Outcome.Committed(1));
+        arrivals.getLast().answered(new Outcome.Committed(2));
+        assertThat(told).containsExactly("large 1", "small 2");
+    }
+
+    @Test
+    void aWriteForWhichTheLeaderHasNoMemoryIsRepeatedUnlessALaterOneMayHavePassedIt() {
+        leader = "n1";
+        submit("alone", Commands.put("alone".getBytes(UTF_8), new byte[1 << 20]).by(new Sender("other", 0, 0)));
+        submit("passed", Commands.put("passed".getBytes(UTF_8), new byte[1 << 20]));
+        submit("next");
+
+        arrivals.get(0).busy("no memory");
+        arrivals.get(1).busy("no memory");
+        runDelayed();
+        arrivals.getLast().answered(new Outcome.Committed(1));
+
+        assertThat(sent).containsExactly("n1 alone", "n1 passed", "n1 next", "n1 alone");
+        assertThat(told).containsExactly("passed OVERLOADED", "alone 1");
+    }
+
+    @Test
     void whatWaitsIsDecidedHereWhenThisNodeIsElected() {
         submit("a");
         leadsHere = true;
