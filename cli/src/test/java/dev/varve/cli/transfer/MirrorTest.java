@@ -128,6 +128,9 @@ class MirrorTest extends RedisFixture {
                 own + " --verify",
                 own + " --match a*",
                 own + " --prefix copy/",
+                own + " --match * --prefix copy/",
+                own + " --match c* --prefix copy/",
+                own + " --match copy/a* --prefix copy/",
                 own + "/3 --prefix @redis-db/3/")) {
             run(ExitCode.FAILED, ("import " + line).split(" ", -1));
             assertThat(shell.err()).as(line).contains("copy that store onto itself");

@@ -8,6 +8,7 @@ import dev.varve.protocol.ItemsJson;
 import dev.varve.protocol.ParameterText;
 import dev.varve.protocol.RespStatus;
 import dev.varve.redis.Database;
+import dev.varve.redis.Glob;
 import dev.varve.redis.StringItem;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.io.Environment;
@@ -176,7 +177,7 @@ public final class RedisSource implements Source {
 
     /**
      * Returns whether this source is the target itself, and the import writes keys that it also reads. A copy into
-     * another database is possible, and so is one of some keys to a prefix.
+     * another database is possible, and so is one to a prefix that the pattern excludes.
      *
      * @param incarnation returns that of the target's store. It is called only if the source is a Varve
      */
@@ -184,10 +185,14 @@ public final class RedisSource implements Source {
         String own = info.fields().get(RespStatus.INFO_FIELD);
         Database written = Database.ofKey(prefix, Database.COUNT);
         boolean isSameDatabase = allDatabases || written.number() == address.database();
-        return own != null
-                && isSameDatabase
-                && (match == null || written.name(prefix).length == 0)
-                && own.equals(incarnation.get());
+        return own != null && isSameDatabase && mayMatchKeysWith(written.name(prefix)) && own.equals(incarnation.get());
+    }
+
+    /** Only the text before the pattern's first wildcard can rule that out. */
+    private boolean mayMatchKeysWith(byte[] beginning) {
+        byte[] fixed = match == null ? new byte[0] : new Glob(match).prefix();
+        int common = Math.min(fixed.length, beginning.length);
+        return Arrays.equals(fixed, 0, common, beginning, 0, common);
     }
 
     /** Returns the further databases with keys. */
