@@ -131,12 +131,11 @@ public sealed class Arguments permits Call {
     }
 
     /**
-     * Returns the key in the store that an argument names. {@link #bytes} is the name that the client knows.
-     *
-     * @throws CommandException if it is empty
+     * Returns the key in the store that an argument names. {@link #bytes} is the name that the client knows. The name
+     * may be {@linkplain EmptyKey empty}.
      */
     public byte[] key(int index) {
-        return database.key(checkedKey(all[index]));
+        return database.key(all[index]);
     }
 
     /** Returns the arguments from one index on, which are keys. */
@@ -217,12 +216,5 @@ public sealed class Arguments permits Call {
             throw new BufferUnderflowException();
         }
         return length;
-    }
-
-    private static byte[] checkedKey(byte[] key) {
-        if (key.length == 0) {
-            throw new CommandException("ERR the key is empty. Varve needs a key of at least one byte");
-        }
-        return key;
     }
 }

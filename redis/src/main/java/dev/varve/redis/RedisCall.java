@@ -40,6 +40,7 @@ public final class RedisCall implements EncodedOperation, Task {
      * @throws CommandException if the command is refused whatever the keys hold
      */
     public RedisCall(RedisCommand command, Arguments arguments, boolean version3, RedisNode node) {
+        EmptyKey.check(command, arguments);
         this(command, arguments, version3, node, false, false);
     }
 

@@ -14,6 +14,7 @@ import dev.varve.redis.Arguments;
 import dev.varve.redis.Call;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Database;
+import dev.varve.redis.EmptyKey;
 import dev.varve.redis.MissingFeature;
 import dev.varve.redis.RedisCommand;
 import dev.varve.redis.RedisCommand.Flag;
@@ -180,6 +181,7 @@ final class ScriptRun {
         } else if (readOnly && command.has(Flag.WRITE)) {
             throw new CommandException("ERR Write commands are not allowed from read-only scripts.");
         }
+        EmptyKey.check(command, call);
         if (!hasWritten && command.has(Flag.WRITE)) { // As in Redis, the first write decides when memory is full.
             hasWritten = true;
             if (command.takesItems() || !command.has(Flag.DENY_OOM)) {

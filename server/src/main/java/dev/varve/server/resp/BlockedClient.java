@@ -4,6 +4,7 @@ import dev.varve.protocol.Problem;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.Demand;
+import dev.varve.redis.EmptyKey;
 import dev.varve.redis.RedisCommand;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
@@ -55,6 +56,7 @@ final class BlockedClient implements Waiter {
     /** Returns the handler of a blocking command outside transactions. */
     static RespCommand.Handler handler(RedisCommand command) {
         return (connection, request, arguments) -> {
+            EmptyKey.check(command, arguments);
             Demand demand = Demand.of(command, arguments);
             if (demand == null) {
                 connection.plans().run(request, connection.call(command, arguments));

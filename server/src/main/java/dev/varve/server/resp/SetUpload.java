@@ -3,7 +3,9 @@ package dev.varve.server.resp;
 import dev.varve.commands.operations.Operation;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
+import dev.varve.redis.EmptyKey;
 import dev.varve.redis.Plan;
+import dev.varve.redis.RedisCommands;
 import dev.varve.redis.Task;
 import dev.varve.server.net.BodyUpload;
 import dev.varve.service.ServiceException;
@@ -76,6 +78,7 @@ final class SetUpload {
         } else if (server.awaited() != null) {
             throw new CommandException(Errors.LOADING + server.awaited());
         }
+        EmptyKey.check(Objects.requireNonNull(RedisCommands.find(arguments.bytes(0))), arguments);
         byte[] key = arguments.key(1);
         String refusal = UploadSizes.refusalOfKey(key, length, limits);
         if (refusal != null) {

@@ -191,7 +191,7 @@ final class TrackingClient implements Tracking.Cache {
                 matters = true;
                 usesFullNames |=
                         connection.database().number() == 0 && databaseOf(key).number() != 0;
-                if (tracks && key.length <= keyBytesMax) {
+                if (tracks && key.length > 0 && key.length <= keyBytesMax) {
                     tracker.track(key, operation.onlyReads() ? after : 0);
                     if (operation.onlyReads()) {
                         read.add(key);

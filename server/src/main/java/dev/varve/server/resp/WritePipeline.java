@@ -193,6 +193,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
                 && operations == 1
                 && own.getFirst() instanceof Operation.Delete delete
                 && delete.keysWithValue().isEmpty()
+                && delete.key().length > 0
                 && delete.key().length <= connection.server().limits().keyBytesMax()) {
             return new Write().delete(delete.key()).ifExists(delete.key());
         }

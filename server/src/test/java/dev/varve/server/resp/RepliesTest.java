@@ -65,7 +65,7 @@ class RepliesTest {
             MSET app:1 v app:2 v apq v | KEYS app:* = *2 $5 app:1 $5 app:2 | KEYS none* = *0
             MSET app:1 v other v | SCAN 0 MATCH app:* = *2 $1 0 *1 $5 app:1 | SCAN 0 TYPE hash = *2 $1 0 *0
             SCAN 12345 = -ERR invalid cursor | SCAN x = -ERR invalid cursor | SCAN 0 COUNT 0 = -ERR syntax error
-            SET '' v = -ERR the key is empty... | GET '' = -ERR the key is empty...
+            SET '' v = -ERR the key is empty... | GET '' = $-1
             MULTI | INCR k = +QUEUED | GET k = +QUEUED | EXEC = *2 :1 $1 1
             MULTI | INCR k | NONE = -ERR unknown command... | EXEC = -EXECABORT ... | EXISTS k = :0
             SET k x | MULTI | INCR k | SET l 1 | EXEC = *2 -ERR value is not an integer or out of range +OK | GET l = $1 1
