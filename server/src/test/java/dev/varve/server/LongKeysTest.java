@@ -17,6 +17,8 @@ import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Keys above 4 KiB, and the request lines that they need. */
 class LongKeysTest {
@@ -89,8 +91,10 @@ class LongKeysTest {
         }
     }
 
-    @Test
-    void longRequestLinesCountAgainstTheMemory(@TempDir Path directory) throws IOException {
+    /** A slow client stops within its line, or between the line and the headers. */
+    @ParameterizedTest
+    @ValueSource(strings = {"", " HTTP/1.1\r\n"})
+    void longRequestLinesCountAgainstTheMemory(String end, @TempDir Path directory) throws IOException {
         String key = "%41".repeat(KEY_BYTES);
         String line = "GET /v1/keys?start=" + key + "&end=" + key + "&after=" + key;
         List<RawClient> slow = new ArrayList<>();
@@ -105,7 +109,7 @@ class LongKeysTest {
             HttpCluster.until("the memory is free", () -> usedBytes(server) < KEY_BYTES);
 
             for (int i = 0; i < 50; i++) {
-                slow.add(new RawClient(server.httpAddress()).send(line));
+                slow.add(new RawClient(server.httpAddress()).send(line + end));
             }
             HttpCluster.until("a line is refused", () -> slow.stream().anyMatch(LongKeysTest::hasAnswer));
             RawClient refused =

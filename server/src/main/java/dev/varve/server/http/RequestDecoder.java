@@ -54,6 +54,8 @@ final class RequestDecoder extends HttpRequestDecoder {
     private boolean decoding;
     private int headerLines;
     private boolean lengthSeen;
+    private int heldBeforeDecoding;
+    private int lineBytes;
 
     /**
      * Creates the decoder of one connection.
@@ -79,6 +81,11 @@ final class RequestDecoder extends HttpRequestDecoder {
     /** The number of received bytes that are not decoded yet. */
     int heldBytes() {
         return actualReadableBytes();
+    }
+
+    /** The size of the last complete request line with its line end, even if its headers have not arrived yet. */
+    int lineBytes() {
+        return lineBytes;
     }
 
     /** Continues to decode the buffered bytes, as if they had just arrived. Does nothing if called while decoding. */
@@ -115,6 +122,7 @@ final class RequestDecoder extends HttpRequestDecoder {
         if (intake.dropsInput()) {
             in.skipBytes(in.readableBytes());
         } else if (intake.wantsInput()) {
+            heldBeforeDecoding = heldBytes();
             super.decode(reading, in, out);
         }
     }
@@ -147,6 +155,7 @@ final class RequestDecoder extends HttpRequestDecoder {
 
     @Override
     protected HttpMessage createMessage(String[] requestLine) throws Exception {
+        lineBytes = heldBeforeDecoding - heldBytes();
         headerLines = 0;
         lengthSeen = false;
         return super.createMessage(requestLine);

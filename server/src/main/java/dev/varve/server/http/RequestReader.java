@@ -123,10 +123,13 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     public void decoded() {
         // If the next request may begin, the decoder holds only the incomplete beginning of its head.
         int held = decoder.heldBytes();
-        if (held <= FREE_HEAD_BYTES || state() != State.HEAD || !connection.canBegin()) {
-            headMemory.reduce(lineBytes);
-        } else if (!headMemory.tryHold(held, true)) {
+        boolean readsHead = state() == State.HEAD && connection.canBegin();
+        if (readsHead && !tryHoldLine()) {
             refuse(noMemoryForHead());
+        } else if (held <= FREE_HEAD_BYTES || !readsHead) {
+            headMemory.reduce(lineBytes);
+        } else if (!headMemory.tryHold(held > KEPT_LINE_BYTES_MAX ? (long) LINE_COPIES * held : held, true)) {
+            refuse(noMemoryForHead()); // Netty has not copied the line yet. It would keep the copies until the close.
         }
         if (connection.inputEnded()) {
             endWithInput();
@@ -138,6 +141,15 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
                     case HEAD -> connection.canBegin() || decoder.heldBytes() < READ_AHEAD_BYTES;
                     case TURN, WORK -> decoder.heldBytes() < READ_AHEAD_BYTES;
                 });
+    }
+
+    /** Reserves the memory of a long request line that Netty has decoded. Returns false if there is too little. */
+    private boolean tryHoldLine() {
+        if (decoder.lineBytes() <= KEPT_LINE_BYTES_MAX) {
+            return true;
+        }
+        lineBytes = (long) LINE_COPIES * decoder.lineBytes();
+        return headMemory.tryHold(lineBytes, false);
     }
 
     private static Problem noMemoryForHead() {
@@ -183,10 +195,9 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
             refuse(e.problem());
             return;
         }
-        if (decoded.uri().length() > KEPT_LINE_BYTES_MAX) {
+        if (decoder.lineBytes() > KEPT_LINE_BYTES_MAX) {
             connection.takeNoMore();
-            lineBytes = (long) LINE_COPIES * decoded.uri().length();
-            if (!headMemory.tryHold(lineBytes, false)) {
+            if (!tryHoldLine()) {
                 refuse(noMemoryForHead());
                 return;
             }

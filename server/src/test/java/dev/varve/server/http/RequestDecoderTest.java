@@ -413,6 +413,20 @@ class RequestDecoderTest {
     }
 
     @Test
+    void theSizeOfARequestLineIsKnownBeforeItsHeadersArrive() {
+        String first = "GET /1 HTTP/1.1\r\n";
+        String second = "A".repeat(100) + " / HTTP/1.1\r\n";
+        send(first + "Host: h\r\n\r\n" + second.substring(0, 50));
+        assertThat(decoded()).isEqualTo("H/1.");
+        assertThat(decoder.lineBytes()).isEqualTo(first.length());
+
+        send(second.substring(50) + "Host: h\r\n");
+        assertThat(decoded()).isEmpty();
+        assertThat(decoder.heldBytes()).isLessThan(50); // Netty has copied the line.
+        assertThat(decoder.lineBytes()).isEqualTo(second.length());
+    }
+
+    @Test
     void aRequestLineBeyondItsLimitIsRefusedBeforeItsEnd() {
         assertThat(refusal("GET /" + "a".repeat(LINE_MAX))).isEqualTo(ErrorCode.URI_TOO_LONG);
     }
