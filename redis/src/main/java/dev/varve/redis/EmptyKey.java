@@ -2,6 +2,7 @@ package dev.varve.redis;
 
 import dev.varve.redis.RedisCommand.Flag;
 import java.util.Set;
+import java.util.stream.IntStream;
 
 /** The store has no empty key. So that key counts as absent, and only a command that could create it is refused. */
 public final class EmptyKey {
@@ -24,7 +25,26 @@ public final class EmptyKey {
     private static final Set<String> EDITS =
             Set.of("lpushx", "rpushx", "linsert", "lset", "xsetid", "hexpire", "hpexpire", "hexpireat", "hpexpireat");
 
+    private static final String REFUSAL = "ERR the key is empty. Varve needs a key of at least one byte";
+
     private EmptyKey() {}
+
+    /** Returns whether one of the keys of a command is empty. */
+    public static boolean isNamed(Keys keys, Arguments arguments) {
+        return hasEmptyArgument(arguments)
+                && IntStream.of(keys.indexes(arguments)).anyMatch(index -> arguments.bytes(index).length == 0);
+    }
+
+    /**
+     * Versions before 0.6.0 cannot decode a forwarded command that names the empty key, and do not answer it.
+     *
+     * @throws CommandException if a member may run such a version
+     */
+    public static void requireNoOlderMember(RedisNode node) {
+        if (node.mayHaveOlderMembers()) {
+            throw new CommandException(REFUSAL);
+        }
+    }
 
     /**
      * Checks a command whose arguments have the right number.
@@ -38,7 +58,7 @@ public final class EmptyKey {
         int[] indexes = command.keys().indexes(arguments);
         for (int i = 0; i < indexes.length; i++) {
             if (arguments.bytes(indexes[i]).length == 0 && mayCreate(command, i)) {
-                throw new CommandException("ERR the key is empty. Varve needs a key of at least one byte");
+                throw new CommandException(REFUSAL);
             }
         }
     }
@@ -54,6 +74,9 @@ public final class EmptyKey {
 
     /** @param position that of a key among the command's keys */
     private static boolean mayCreate(RedisCommand command, int position) {
+        if (command.name().equals("xgroup")) { // MKSTREAM creates the key, and without it an absent key is an error.
+            return true;
+        }
         return MOVES.contains(command.name())
                 ? position > 0
                 : command.has(Flag.DENY_OOM)

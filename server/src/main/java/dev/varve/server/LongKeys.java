@@ -45,6 +45,11 @@ final class LongKeys {
         return refusal;
     }
 
+    /** Returns whether a member has reported a version before 0.6.0. */
+    static boolean hasOldMember(ServedStore served) {
+        return served.memberVersions().values().stream().anyMatch(OLD_VERSION.asMatchPredicate());
+    }
+
     /** Follows the versions of the members until the ports are closed. */
     void follow(ServedStore served, EventLoops loops, Executor disk) {
         try {

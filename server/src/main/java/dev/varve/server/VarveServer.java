@@ -181,6 +181,10 @@ public final class VarveServer implements AutoCloseable {
             everySecond(ports.loops(), served, options, levels);
             if (longKeys != null) {
                 longKeys.follow(served, ports.loops(), reads);
+                redis.node().setOlderMembers(() -> longKeys.refusal() != null);
+            } else {
+                ServedStore opened = served;
+                redis.node().setOlderMembers(() -> LongKeys.hasOldMember(opened));
             }
             if (options.minLevel() > 0) {
                 new MinLevel(options.minLevel(), served, ports.loops()).raise();

@@ -68,6 +68,8 @@ class KeyLimitUpgradeTest {
                             .startsWith("-ERR")
                             .contains("limit is 4096");
                     assertThat(call(cluster, name, "EXISTS", LONG)).isEqualTo(":0");
+                    assertThat(call(cluster, name, "HDEL", "", "f")).startsWith("-ERR the key is empty");
+                    assertThat(call(cluster, name, "EVAL", "return 1", "1", "")).isEqualTo(":1");
                 }
             }
             await(cluster, "n2", reply -> reply.contains("node 'n1' runs version 0.5.0"), "SET", LONG, "early");
@@ -78,6 +80,7 @@ class KeyLimitUpgradeTest {
             cluster.node("n1").start();
             cluster.awaitWhole();
             await(cluster, "n1", "+OK"::equals, "SET", LONG, "rows");
+            assertThat(call(cluster, "n1", "HDEL", "", "f")).isEqualTo(":0");
 
             useOnShardsAndInBackups(cluster);
 
@@ -124,6 +127,7 @@ class KeyLimitUpgradeTest {
             for (String leader : List.of("n2", "n1")) {
                 lead(cluster, leader);
                 for (String name : NAMES) {
+                    await(cluster, name, reply -> reply.startsWith("-ERR the key is empty"), "HDEL", "", "f");
                     try (VarveClient client = cluster.client(name)) {
                         assertThat(call(cluster, name, "SET", LONG, leader + name))
                                 .isEqualTo("+OK");
