@@ -92,6 +92,42 @@ class MoveEndTest extends FollowFixture {
     }
 
     @Test
+    void valuesThatOthersHaveChangedInTheTargetAreFoundByALaterRunToo() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY);
+        send(redis, "MSET a 1 b 2 c 3 same 4", "SET lease 3 EX 9000", "SELECT 3", "HSET h f 1", "RPUSH l x y");
+        String source = as("", redis);
+        Import moving = new Import(source, "--all-databases").following();
+        send(varve(), "SET a 9", "RENAME b z", "EXPIRE c 9000", "PERSIST lease", "SET same 4");
+        send(varve(), "SELECT 3", "HSET h f 2", "LSET l 0 y");
+        moving.stop();
+        assertThat(moving.ends(ExitCode.FAILED))
+                .contains("6 keys differ", "Another program has changed Varve", "is not finished");
+
+        Import repeated = new Import(source, "--all-databases").following();
+        repeated.stop();
+        assertThat(repeated.ends(ExitCode.FAILED)).contains("6 keys differ");
+
+        assertThat(new Import(source, "--all-databases", "--restart")
+                        .following()
+                        .finish())
+                .doesNotContain("cannot tell");
+    }
+
+    @Test
+    void otherKeysOfTheTargetDoNotCountAndAComparisonWithoutRightsIsNamed() throws Exception {
+        RedisAddress redis = startRedis(NO_DELAY, "user copier on >s3cret +psync +replconf +info +ping");
+        send(redis, "SET a 1", "SET lease 3 EX 9000");
+        Import moving = new Import(as("", redis), "--prefix", "one:").following();
+        send(varve(), "SET a 2", "SELECT 1", "SET one:a 2");
+        assertThat(moving.finish()).doesNotContain("cannot tell");
+
+        assertThat(new Import(as("copier", redis), "--prefix", "two:")
+                        .following()
+                        .finish())
+                .contains("cannot tell whether another program has changed values");
+    }
+
+    @Test
     void aFlushDuringTheLastStepFailsEachRepetitionUntilTheUserDecides() throws Exception {
         RedisAddress redis = startRedis(NO_DELAY);
         send(redis, "MSET a 1 b 2");

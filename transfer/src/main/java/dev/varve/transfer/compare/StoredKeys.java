@@ -13,6 +13,7 @@ import dev.varve.client.WriteBatch;
 import dev.varve.transfer.Outage;
 import java.time.InstantSource;
 import java.util.function.Consumer;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** The side of Varve in a comparison. Its requests outlast an outage of the server. For one thread. */
@@ -24,12 +25,19 @@ public final class StoredKeys {
     private final VarveClient client;
     private final Outage outage;
     private final InstantSource clock;
+    private final LongUnaryOperator realDeadline;
     private boolean isRestricted;
 
     /** The last key that {@link #read} has passed on. */
     private byte @Nullable [] lastKey;
 
     public StoredKeys(VarveClient client, Outage outage, InstantSource clock) {
+        this(client, outage, clock, LongUnaryOperator.identity());
+    }
+
+    /** @param realDeadline converts a stored deadline into the one that is compared, in milliseconds since 1970 */
+    public StoredKeys(VarveClient client, Outage outage, InstantSource clock, LongUnaryOperator realDeadline) {
+        this.realDeadline = realDeadline;
         this.client = client;
         this.outage = outage;
         this.clock = clock;
@@ -66,7 +74,7 @@ public final class StoredKeys {
             summaries.accept(summary);
         };
         retry(() -> {
-            Summarizer summarizer = new Summarizer(clock, noting);
+            Summarizer summarizer = new Summarizer(clock, realDeadline, noting);
             try (RangeReader reader = open(range.withAfter(lastKey))) {
                 for (Listed listed = reader.nextListed(); listed != null; listed = reader.nextListed()) {
                     switch (listed) {

@@ -16,6 +16,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +34,7 @@ final class Summarizer {
 
     private final InstantSource clock;
     private final Consumer<KeySummary> summaries;
+    private final LongUnaryOperator realDeadline;
     private final MessageDigest sha;
 
     /** The key of the collection of which more parts may follow, or null. The following fields are about it. */
@@ -47,7 +49,13 @@ final class Summarizer {
     private long lastFieldDeadline;
 
     Summarizer(InstantSource clock, Consumer<KeySummary> summaries) {
+        this(clock, LongUnaryOperator.identity(), summaries);
+    }
+
+    /** @param realDeadline converts each deadline of a key or field */
+    Summarizer(InstantSource clock, LongUnaryOperator realDeadline, Consumer<KeySummary> summaries) {
         this.clock = clock;
+        this.realDeadline = realDeadline;
         this.summaries = summaries;
         try {
             this.sha = MessageDigest.getInstance("SHA-256");
@@ -115,7 +123,9 @@ final class Summarizer {
     }
 
     private void addField(List<byte[]> item) {
-        long millis = item.size() == 2 ? NEVER : Long.parseLong(new String(item.getLast(), ISO_8859_1));
+        long millis = item.size() == 2
+                ? NEVER
+                : realDeadline.applyAsLong(Long.parseLong(new String(item.getLast(), ISO_8859_1)));
         if (millis == NEVER) {
             addMember(0, item);
         } else {
@@ -152,7 +162,7 @@ final class Summarizer {
     }
 
     private long deadline(@Nullable Duration ttl) {
-        return ttl == null ? NEVER : clock.millis() + ttl.toMillis();
+        return ttl == null ? NEVER : realDeadline.applyAsLong(clock.millis() + ttl.toMillis());
     }
 
     private long hash(long number, List<byte[]> strings) {

@@ -33,6 +33,11 @@ final class FarDeadlines {
         return looksPostponed ? START_MILLIS - MARGIN_MILLIS : millis;
     }
 
+    /** Returns the deadline that the last step will set. */
+    static long real(long millis) {
+        return isPostponed(millis) ? millis - START_MILLIS : millis;
+    }
+
     /** Returns whether a deadline lies in the window. */
     static boolean isPostponed(long millis) {
         return millis >= START_MILLIS && millis < END_MILLIS;

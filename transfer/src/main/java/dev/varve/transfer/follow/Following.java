@@ -2,6 +2,7 @@ package dev.varve.transfer.follow;
 
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.importer.Loss;
+import dev.varve.transfer.redis.KeyMapping;
 import dev.varve.transfer.redis.Promotions;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisSource;
@@ -19,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 public final class Following {
 
     private static final long SAMPLE_MILLIS = 250;
+    private static final String STILL_WRITTEN = "They cannot be compared while Redis takes writes.";
 
     private final Move move;
     private final RedisAddress address;
@@ -72,8 +74,10 @@ public final class Following {
             requireUnchangedTarget(watch, false);
             if (!move.leavesOut(Loss.Kind.WRITES) || watch.writes() == null) {
                 watch.requireEqualStreams();
+                requireEqualContents(watch);
             } else {
                 watch.allowUncomparedStreams();
+                new ContentCheck(move).sayUncompared(STILL_WRITTEN);
             }
         } else {
             replicas.load();
@@ -100,8 +104,32 @@ public final class Following {
         });
     }
 
+    private void requireEqualContents(SourceWatch watch) {
+        KeyMapping mapping = move.scope().mapping();
+        ContentCheck check = new ContentCheck(move);
+        String change = check.run(() -> new RedisSource(
+                address,
+                connector,
+                promotions,
+                null,
+                mapping.allDatabases(),
+                mapping.prefix(),
+                move.patience(),
+                move.ticker(),
+                _ -> {}));
+        requireRest(watch); // A late write to the source explains a difference, and the move can still get it.
+        if (change != null && watch.writes() != null) {
+            check.sayUncompared(STILL_WRITTEN);
+        } else {
+            requireNoChange(change, false);
+        }
+    }
+
     private static void requireUnchangedTarget(SourceWatch watch, boolean isLastStep) {
-        String change = watch.changeOfTarget(isLastStep);
+        requireNoChange(watch.changeOfTarget(isLastStep), isLastStep);
+    }
+
+    private static void requireNoChange(@Nullable String change, boolean isLastStep) {
         if (change != null) {
             throw new TransferException(change + " Stop that program, and copy again with --restart"
                     + (isLastStep ? " --mirror --yes --replace-live-data" : "")

@@ -130,6 +130,10 @@ public final class Move {
         return display;
     }
 
+    Duration patience() {
+        return options.patience;
+    }
+
     /** Returns patience for a source. */
     Outage newOutage() {
         return new Outage(options.patience, ticker, display::say);

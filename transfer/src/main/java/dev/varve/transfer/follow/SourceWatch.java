@@ -142,6 +142,8 @@ final class SourceWatch {
             WriteCounts first = Objects.requireNonNull(counts.get(slots));
             WriteCounts last = ask(slots, WriteCounts::of);
             if (!first.isKnown() || !last.isKnown()) {
+                sayOnce("Import cannot tell whether Redis has taken late writes, or whether both sides have the same"
+                        + " number of keys, since Redis shows no count of changes.");
                 return null;
             } else if (last.hasWritesSince(first)) {
                 margin += Math.abs(offset(last) - offset(first)) / KEY_BYTES_MIN;
