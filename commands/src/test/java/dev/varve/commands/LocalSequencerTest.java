@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
+import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
 import java.nio.file.Path;
@@ -28,28 +29,61 @@ final class LocalSequencerTest {
     void largeWritesWaitForASlowDiskAndLeaveRoomForSmallOnes(@TempDir Path directory) {
         try (Store store = Store.open(directory, OPTIONS);
                 LocalSequencer sequencer = new LocalSequencer(store, Runnable::run)) {
-            CompletableFuture<Boolean> stalled = new CompletableFuture<>();
-            CompletableFuture<Boolean> resumed = new CompletableFuture<>();
             List<CompletableFuture<Outcome>> outcomes = new ArrayList<>();
-            WriteBatch first = new WriteBatch().put(new byte[] {-1}, new byte[1]);
-            store.writer()
-                    .prepare(first, Durability.ACCEPTED, (revision, failure) -> {
-                        stalled.complete(true);
-                        resumed.join(); // Holds the committing thread, as a slow fsync does.
-                    })
-                    .submit();
-            try {
-                stalled.join();
+            whileTheDiskStalls(store, () -> {
                 for (byte i = 0; i < 16; i++) {
-                    CompletableFuture<Outcome> outcome = new CompletableFuture<>();
-                    outcomes.add(outcome);
-                    byte[] value = new byte[i % 2 == 0 ? 750_000 : 10];
-                    sequencer.submit(Commands.put(new byte[] {i}, value), Durability.ACCEPTED, outcome::complete);
+                    outcomes.add(put(sequencer, i, i % 2 == 0 ? 750_000 : 10));
                 }
-            } finally {
-                resumed.complete(true);
-            }
+            });
             assertThat(outcomes.stream().map(CompletableFuture::join)).hasOnlyElementsOfType(Outcome.Committed.class);
+        }
+    }
+
+    @Test
+    void smallerWritesGoOnBesideAWriteThatExceedsTheLimit(@TempDir Path directory) {
+        try (Store store = Store.open(directory, OPTIONS.withMaxPendingBytes(300 << 10));
+                LocalSequencer sequencer = new LocalSequencer(store, Runnable::run)) {
+            for (int round = 0; round < 2; round++) {
+                List<CompletableFuture<Outcome>> taken = new ArrayList<>();
+                List<CompletableFuture<Outcome>> refused = new ArrayList<>();
+                whileTheDiskStalls(store, () -> {
+                    taken.add(put(sequencer, (byte) 0, 400_000));
+                    taken.add(put(sequencer, (byte) 1, 305_000)); // Fills the limit.
+                    refused.add(put(sequencer, (byte) 2, 270_000));
+                    for (byte i = 3; i < 11; i++) { // The last one fills the quarter of small writes.
+                        taken.add(put(sequencer, i, 10_000));
+                    }
+                    refused.add(put(sequencer, (byte) 11, 10_000));
+                });
+                assertThat(taken.stream().map(CompletableFuture::join)).hasOnlyElementsOfType(Outcome.Committed.class);
+                assertThat(refused.stream().map(CompletableFuture::join))
+                        .allMatch(outcome -> outcome instanceof Outcome.Failed failed
+                                && failed.failure().kind() == StoreException.Kind.OVERLOADED);
+            }
+        }
+    }
+
+    private static CompletableFuture<Outcome> put(LocalSequencer sequencer, byte key, int valueBytes) {
+        CompletableFuture<Outcome> outcome = new CompletableFuture<>();
+        sequencer.submit(Commands.put(new byte[] {key}, new byte[valueBytes]), Durability.ACCEPTED, outcome::complete);
+        return outcome;
+    }
+
+    private static void whileTheDiskStalls(Store store, Runnable writes) {
+        CompletableFuture<Boolean> stalled = new CompletableFuture<>();
+        CompletableFuture<Boolean> resumed = new CompletableFuture<>();
+        WriteBatch first = new WriteBatch().put(new byte[] {-1}, new byte[1]);
+        store.writer()
+                .prepare(first, Durability.ACCEPTED, (revision, failure) -> {
+                    stalled.complete(true);
+                    resumed.join(); // Holds the committing thread, as a slow fsync does.
+                })
+                .submit();
+        try {
+            stalled.join();
+            writes.run();
+        } finally {
+            resumed.complete(true);
         }
     }
 }

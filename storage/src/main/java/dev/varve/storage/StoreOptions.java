@@ -22,7 +22,7 @@ import java.time.Duration;
  *     second look-up. Larger values are in the log only. 256 bytes
  * @param compression how values and tables are compressed when they are rewritten. {@link Compression#LZ4}
  * @param maxPendingBytes how many bytes of writes may wait for the disk. Beyond that, blocking writers wait and
- *     asynchronous writes are refused. 16 MiB
+ *     asynchronous writes are refused. Small asynchronous writes have a quarter of it beside large ones. 16 MiB
  * @param cacheBytes memory outside the heap for hot keys and blocks of tables, 0 to 1 TiB. Other blocks are read from
  *     the operating system's cache or the disk, and verified and decompressed each time. Do not make this larger than
  *     what is read again and again: the system's cache also holds the values of the log. After about a minute without

@@ -5,6 +5,7 @@ import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.OwnedThread;
+import dev.varve.storage.memory.Allocator;
 import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -196,6 +197,12 @@ public final class GroupCommit implements AutoCloseable {
         private final CompletableFuture<@Nullable IOException> done = new CompletableFuture<>();
 
         private boolean force;
+
+        /** The size of the largest record. */
+        private long largestBytes;
+
+        /** The size of all small records. */
+        private long smallBytes;
     }
 
     GroupCommit(Log log, Sink sink, long maxPendingBytes) {
@@ -252,7 +259,7 @@ public final class GroupCommit implements AutoCloseable {
     public boolean submit(Write write) throws IOException {
         appendLock.lock();
         try {
-            if (log.writer().pendingBytes() > maxPendingBytes) {
+            if (!hasRoomFor(write.frames.sizeBytes())) {
                 return false;
             }
             append(write);
@@ -261,6 +268,16 @@ public final class GroupCommit implements AutoCloseable {
         }
         wakeSyncer();
         return true;
+    }
+
+    /**
+     * The largest write of a group may exceed the limit, also if it is not the last one. Small writes always have a
+     * quarter of the limit, so that large ones cannot keep them out.
+     */
+    @GuardedBy("appendLock")
+    private boolean hasRoomFor(long bytes) {
+        return log.writer().pendingBytes() - Math.max(0, pending.largestBytes - bytes) <= maxPendingBytes
+                || (bytes < Allocator.LARGE_BYTES && pending.smallBytes < maxPendingBytes / 4);
     }
 
     @GuardedBy("appendLock")
@@ -272,6 +289,9 @@ public final class GroupCommit implements AutoCloseable {
         Group group = pending;
         group.writes.add(write);
         group.force |= write.force;
+        long bytes = write.lastRecord.sizeBytes();
+        group.largestBytes = Math.max(group.largestBytes, bytes);
+        group.smallBytes += bytes < Allocator.LARGE_BYTES ? bytes : 0;
         pendingWrites = group.writes.size();
         return group;
     }
