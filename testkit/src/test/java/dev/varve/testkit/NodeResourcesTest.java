@@ -12,6 +12,9 @@ import dev.varve.storage.format.FileKind;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.io.IOException;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
@@ -134,6 +137,22 @@ class NodeResourcesTest {
 
     private static long memtableBytes(List<Store> stores) {
         return stores.stream().mapToLong(store -> store.stats().memtableBytes()).sum();
+    }
+
+    @Test
+    void theAllocatorLeavesRoomForEachOpenStoreOfAShard() {
+        Allocator allocator = new Allocator(96 << 20, 0, Runnable::run);
+        Environment environment = environment(96 << 20).with(allocator);
+        NodeResources node = Store.resources(ROOT, OPTIONS, environment);
+        allocator.open(Purpose.WORK).charge(allocator.clientBytes() - (1 << 20));
+        opened.add(Store.open(ROOT, OPTIONS, environment, node));
+        try (Account work = allocator.open(Purpose.WORK)) {
+            assertThat(work.tryCharge(1)).isTrue();
+            try (Store _ = Store.open(ROOT.resolve("shards/1"), OPTIONS, environment, node)) {
+                assertThat(work.tryCharge(1)).isFalse();
+            }
+            assertThat(work.tryCharge(1)).isTrue();
+        }
     }
 
     @Test

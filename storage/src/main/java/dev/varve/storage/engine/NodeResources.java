@@ -125,7 +125,10 @@ public final class NodeResources {
         boolean isRoot = directory.toAbsolutePath().normalize().equals(root);
         Seat seat = new Seat(isRoot, seats.isEmpty() ? new ReadThreads() : seats.getFirst().readThreads);
         seats.add(seat);
-        shardStores = shardStores + (isRoot ? 0 : 1);
+        if (!isRoot) {
+            shardStores = shardStores + 1;
+            environment.allocator().addReplica();
+        }
         return seat;
     }
 
@@ -133,7 +136,10 @@ public final class NodeResources {
         if (!seats.remove(seat)) {
             return;
         }
-        shardStores = shardStores - (seat.isRoot ? 0 : 1);
+        if (!seat.isRoot) {
+            shardStores = shardStores - 1;
+            environment.allocator().removeReplica();
+        }
         cache.close(seat.keys);
         seat.diskSeat.leave();
         if (seats.isEmpty()) {

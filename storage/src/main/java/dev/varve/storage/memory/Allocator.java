@@ -31,6 +31,9 @@ import java.util.concurrent.Executor;
  * <p>The requests of other nodes have no part of the capacity, since two nodes that forward to each other would wait
  * for each other's memory. While they hold some, the other purposes get that much less, unless they hold little.
  *
+ * <p>The replicas of shards can need more than the part of small objects. They take the excess from the capacity in the
+ * same way. Requests, the reserve and work that runs alone lose nothing, so no limit for a single command falls.
+ *
  * <p>Thread-safe. The lock is a leaf: no other code runs under it, so callers may hold any lock.
  */
 @SuppressWarnings("EnumOrdinal") // The ordinals index an array, and are never stored.
@@ -47,6 +50,12 @@ public final class Allocator {
     /** Sums of such amounts do not overflow. */
     private static final long UNLIMITED_BYTES = 1L << 56;
 
+    /** What the small objects of an idle node take, apart from its replicas. */
+    private static final long BASE_BYTES = 12 << 20;
+
+    /** What the small objects of one replica take at most while it is idle. */
+    private static final long REPLICA_BYTES = 3 << 20;
+
     private static final List<Purpose> URGENT_FIRST = List.of(Purpose.values()).reversed();
 
     private final long capacityBytes;
@@ -54,7 +63,14 @@ public final class Allocator {
     private final long requestBytes;
     private final long transferBytes;
     private final long peerBytes;
+
+    /** The part of the heap for lasting small objects. Another 16th is left for garbage. */
+    private final long objectBytes;
+
     private final Executor wakeUps;
+
+    @GuardedBy("this")
+    private int shardReplicas;
 
     @GuardedBy("this")
     private final long[] held = new long[URGENT_FIRST.size()];
@@ -78,6 +94,7 @@ public final class Allocator {
         this.requestBytes = clientBytes * 4 / 9;
         this.transferBytes = heap / 16;
         this.peerBytes = heap / 4;
+        this.objectBytes = heap / 8;
         this.wakeUps = wakeUps;
     }
 
@@ -126,6 +143,21 @@ public final class Allocator {
     /** Returns the number of accounts that wait. */
     public synchronized int waiting() {
         return waiting.size();
+    }
+
+    /** Leaves room for a replica of a shard, until {@link #removeReplica}. */
+    public synchronized void addReplica() {
+        shardReplicas++;
+    }
+
+    /** Ends one {@link #addReplica}. */
+    public void removeReplica() {
+        List<Runnable> served;
+        synchronized (this) {
+            shardReplicas--;
+            served = serve();
+        }
+        served.forEach(wakeUps::execute);
     }
 
     // ---- For accounts ----
@@ -217,17 +249,31 @@ public final class Allocator {
         boolean inHeap = clients + usedBytes(Purpose.NODE) <= capacityBytes;
         boolean inPart = own + bytes <= sureBytes(account.purpose);
         long peers = usedBytes(Purpose.PEER);
-        boolean besidePeers = clients + usedBytes(Purpose.NODE) + peers <= capacityBytes;
+        long freeBytes = capacityBytes - clients - usedBytes(Purpose.NODE) - peers;
+        boolean besidePeers = freeBytes >= 0;
+        long excessBytes = replicaExcessBytes();
+        boolean besideReplicas = excessBytes == 0 || freeBytes >= excessBytes;
+        long littleWorkBytes = sureBytes(Purpose.WORK) / 4;
         return switch (account.purpose) {
             case TRANSFER -> inPart || own == 0;
             // Two thirds take what two other nodes forward without waiting for an answer.
-            case PEER -> own == 0 || (inPart && (besidePeers || own + bytes <= peerBytes / 3 * 2));
+            case PEER -> own == 0 || (inPart && ((besidePeers && besideReplicas) || own + bytes <= peerBytes / 3 * 2));
             // Idle connections may hold a little for days, so a request counts as alone beside that.
             case REQUEST ->
                 inHeap && clients <= clientBytes && (own + bytes + peers <= requestBytes || own <= requestBytes / 4);
-            case WORK -> inHeap && clients <= clientBytes && (besidePeers || own <= sureBytes(Purpose.WORK) / 4);
-            case NODE -> besidePeers || own == account.heldBytes;
+            case WORK ->
+                inHeap
+                        && clients <= clientBytes
+                        && (besidePeers || own <= littleWorkBytes)
+                        && (besideReplicas || own - account.heldBytes <= littleWorkBytes);
+            case NODE -> (besidePeers && (besideReplicas || inPart)) || own == account.heldBytes;
         };
+    }
+
+    /** Returns what the root and the replicas of shards need beyond the part of small objects. */
+    @GuardedBy("this")
+    private long replicaExcessBytes() {
+        return shardReplicas == 0 ? 0 : Math.max(0, BASE_BYTES + (shardReplicas + 1) * REPLICA_BYTES - objectBytes);
     }
 
     @GuardedBy("this")

@@ -131,6 +131,42 @@ class AllocatorTest {
         assertThat(served).containsExactly("small run", "large run");
     }
 
+    /** Ten replicas and the base take 42 MiB, of which small objects have 20. So 98 MiB of the capacity are left. */
+    @Test
+    void replicasTakeTheirExcessFromTheCapacity() {
+        Account entries = holding(Purpose.NODE, 48);
+        holding(Purpose.REQUEST, 20);
+        holding(Purpose.WORK, 20);
+        for (int i = 0; i < 9; i++) {
+            allocator.addReplica();
+        }
+        for (Purpose purpose : List.of(Purpose.WORK, Purpose.NODE)) {
+            assertThat(grants(purpose, 10 * MIB)).isTrue();
+            assertThat(grants(purpose, 10 * MIB + 1)).isFalse();
+        }
+        holding(Purpose.PEER, 20);
+        assertThat(grants(Purpose.PEER, 10 * MIB)).isFalse();
+
+        entries.release(20 * MIB);
+        waiting(Purpose.WORK, 12, "run");
+        assertThat(served).isEmpty();
+        allocator.removeReplica();
+        assertThat(served).containsExactly("run");
+    }
+
+    @Test
+    void replicasLowerNeitherTheReserveNorTheLimitsOfOneCommand() {
+        for (int i = 0; i < 64; i++) {
+            allocator.addReplica();
+        }
+        holding(Purpose.REQUEST, 16).charge(16 * MIB);
+        Account script = holding(Purpose.WORK, 20);
+        assertThat(grants(Purpose.WORK, MIB)).isFalse();
+        assertThat(script.tryGrow(20 * MIB)).isTrue();
+        holding(Purpose.NODE, 24);
+        assertThat(grants(Purpose.NODE, 24 * MIB)).isTrue();
+    }
+
     @Test
     void theNodesOwnWorkAlwaysGoesOnAndClientsWaitForIt() {
         Account reads = holding(Purpose.WORK, 72);
