@@ -222,8 +222,14 @@ class LauncherTest {
         assertThat(launch(unset, "server")).as("unknown memory").doesNotContain(bounds);
         assertThat(launch(unset, "server", "--memory=256MiB")).contains(bounds);
 
-        beInContainer(512);
+        beInContainer(1024);
         assertThat(launch(unset, "server")).doesNotContain(bounds);
+        for (String memory : List.of("--memory=512MiB", "--memory=1023MiB")) {
+            assertThat(launch(unset, "server", memory)).contains(bounds[2]).doesNotContain(bounds[0], bounds[1]);
+        }
+
+        beInContainer(512);
+        assertThat(launch(unset, "server")).contains(bounds[2]).doesNotContain(bounds[0], bounds[1]);
         assertThat(launch(unset, "server", "--memory=511MiB")).contains(bounds);
 
         beInContainer(256);
