@@ -94,6 +94,7 @@ final class PieceWriter implements Pieces {
         WriteBatch batch = new WriteBatch();
         piece.addTo(CollectionChanges.of(batch));
         prior.admitValues(batch);
+        prior.beforePiece(batch);
         ForeignKeys foreign = foreignWith(generation);
         if (foreign == null) {
             writeHere(batch);

@@ -262,6 +262,11 @@ abstract class RunMemory extends RunBudget {
         }
     }
 
+    /** Charges the copies of a piece's largest row before it is encoded, unless the run holds that much already. */
+    void beforePiece(WriteBatch piece) {
+        beforeArray(PendingCommand.LOG_COPIES * (long) CollectionChanges.largestValueBytes(piece) - valueBytes);
+    }
+
     /** See {@link KeyView#holdScratch}. */
     void holdScratch(long bytes) {
         boolean grows = bytes > scratchBytes;

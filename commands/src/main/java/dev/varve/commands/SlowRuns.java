@@ -129,7 +129,7 @@ final class SlowRuns implements RunBudget.Host {
                     pinExpiryTime(run);
                 }
                 advance(run.pending, state.nanos());
-                run.run();
+                memory.runSlowly(run);
                 advance(run.pending, state.nanos()); // The commit gets the full time.
             }
         }

@@ -83,6 +83,9 @@ final class ValueMemory {
         /** A slow run may go on after its command was answered. */
         private boolean ended;
 
+        /** Whether a slow run is in progress. Its arrays need the account until it ends. Written without the lock. */
+        private volatile boolean runs;
+
         /** What the command last asked for in vain. */
         private long lackedBytes;
 
@@ -147,7 +150,7 @@ final class ValueMemory {
             return true;
         }
         synchronized (node) {
-            if (account(share).tryHold(bytes)) {
+            if (!share.ended && account(share).tryHold(bytes)) {
                 return true;
             }
             share.neededBytes = bytes;
@@ -163,10 +166,36 @@ final class ValueMemory {
             account = node.allocator.open(Purpose.WORK);
             share.account = account;
         }
-        if (share.ended) {
+        closeIfEnded(share);
+        return account;
+    }
+
+    @GuardedBy("node")
+    private void closeIfEnded(Share share) {
+        Account account = share.account;
+        if (account != null && share.ended && !share.runs) {
             account.close();
         }
-        return account;
+    }
+
+    /** Makes a slow run. Its account stays charged meanwhile, even if its command is answered. */
+    void runSlowly(Run run) {
+        Share share = run.pending.valueShare;
+        if (share == null) {
+            run.run();
+            return;
+        }
+        share.runs = true;
+        try {
+            run.run();
+        } finally {
+            share.runs = false;
+            if (share.account != null) {
+                synchronized (node) {
+                    closeIfEnded(share);
+                }
+            }
+        }
     }
 
     /** Counts memory that a command has already, whether it fits or not. Its share must be empty. */
@@ -320,10 +349,7 @@ final class ValueMemory {
                 if (share.waiter != null && !(share.waits && budgetOf(share).cancel(share.waiter))) {
                     granted.remove(command);
                 }
-                Account account = share.account;
-                if (account != null) {
-                    account.close();
-                }
+                closeIfEnded(share);
                 shrink(share, 0);
             }
         }

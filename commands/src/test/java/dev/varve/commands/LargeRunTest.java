@@ -179,6 +179,28 @@ final class LargeRunTest implements Proposer {
     }
 
     @Test
+    void aRunKeepsItsMemoryUntilItEndsAlthoughItsLeaderHasSteppedDown() throws InterruptedException {
+        Semaphore running = new Semaphore(0);
+        Semaphore resumed = new Semaphore(0);
+        CompletableFuture<Outcome> outcome = script(view -> {
+            deleteJobs(view, 0, KEYS); // So many keys move the run to the pool.
+            view.holdScratch(8 << 20);
+            running.release();
+            resumed.acquireUninterruptibly();
+        });
+        running.acquire();
+        try {
+            sequencer.suspend(new StoreException(StoreException.Kind.NO_LEADER, "stepped down"));
+            assertThat(outcome.join()).isInstanceOf(Outcome.Failed.class);
+            assertThat(allocator.usedBytes(Purpose.WORK)).isGreaterThanOrEqualTo(7 << 20);
+        } finally {
+            resumed.release();
+        }
+        pool.close();
+        assertThat(allocator.usedBytes(Purpose.WORK)).isZero();
+    }
+
+    @Test
     void aScriptMayUseTheMemoryInWhichItsChangesAreEncodedLater() {
         long[] charged = new long[2];
         Outcome outcome = script(view -> {

@@ -2,15 +2,26 @@ package dev.varve.commands;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.operations.EncodedOperation;
+import dev.varve.commands.operations.KeyType;
+import dev.varve.commands.operations.KeyView;
+import dev.varve.commands.operations.Result;
 import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.io.Environment;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -60,6 +71,54 @@ final class LocalSequencerTest {
                         .allMatch(outcome -> outcome instanceof Outcome.Failed failed
                                 && failed.failure().kind() == StoreException.Kind.OVERLOADED);
             }
+        }
+    }
+
+    /** Stores a row of the largest size, which has to leave its write as a piece. */
+    private record LargestRow() implements EncodedOperation {
+
+        private static final byte[] KEY = {'k'};
+
+        @Override
+        public List<byte[]> keys() {
+            return List.of(KEY);
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            return Result.of(view.create(KEY, KeyType.HASH).put(new byte[1], new byte[OPTIONS.maxBatchBytes()]));
+        }
+
+        @Override
+        public byte[] encode() {
+            throw new UnsupportedOperationException();
+        }
+    }
+
+    @Test
+    void aPieceWithALargeRowWaitsForMemoryBeforeItIsEncoded(@TempDir Path directory) {
+        Allocator allocator =
+                new Allocator(96 << 20, 0, task -> Thread.ofVirtual().start(task));
+        try (Store store = Store.open(directory, OPTIONS, Environment.system().with(allocator));
+                ExecutorService pool = Executors.newCachedThreadPool();
+                LocalSequencer sequencer = new LocalSequencer(store, pool)) {
+            store.writer().limitValues(OPTIONS.maxValueBytes(), OPTIONS.maxValueBytes()); // As a server does.
+            put(sequencer, (byte) 0, 1).join();
+            long index = store.state().log().lastIndex();
+            CompletableFuture<Outcome> outcome = new CompletableFuture<>();
+            try (Account other = allocator.open(Purpose.WORK)) {
+                other.charge(allocator.clientBytes());
+                sequencer.submit(Commands.transact(new LargestRow()), Durability.ACCEPTED, outcome::complete);
+                while (allocator.waiting() == 0 && !outcome.isDone()) {
+                    LockSupport.parkNanos(1_000_000);
+                }
+                assertThat(outcome).isNotDone();
+                assertThat(store.state().log().lastIndex()).isEqualTo(index);
+            }
+            assertThat(outcome.join()).isInstanceOf(Outcome.Committed.class);
+            assertThat(store.state().log().lastIndex())
+                    .as("a piece and the write")
+                    .isGreaterThan(index + 1);
         }
     }
 
