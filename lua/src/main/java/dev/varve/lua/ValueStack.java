@@ -23,7 +23,7 @@ final class ValueStack {
     /** Values that nodes have only in variables of Java. Their number is bounded by the depth of the run. */
     private @Nullable Object[] pins = new Object[8];
 
-    /** The number of pinned values. Whoever catches an error restores it, like {@link #top}. */
+    /** The number of pinned values. Code that catches an error restores it, like {@link #top}. */
     int pinned;
 
     ValueStack(Meter meter) {

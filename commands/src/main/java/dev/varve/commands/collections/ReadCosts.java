@@ -12,7 +12,7 @@ public interface ReadCosts {
     /** Called before work that only a thread of the read pool may do. */
     default void needThread() {}
 
-    /** Called before a large row is read into an array. Whoever keeps that array counts it again. */
+    /** Called before a large row is read into an array. A caller that keeps that array counts it again. */
     default void beforeArray(long bytes) {}
 
     /** Called before a read that may wait for the disk. */
