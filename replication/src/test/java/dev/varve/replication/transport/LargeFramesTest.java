@@ -133,7 +133,7 @@ class LargeFramesTest {
         assertThatThrownBy(channel::checkException).hasMessageContaining("has not advanced");
     }
 
-    /** A socket that takes a write only when it is told to. */
+    /** A socket that completes a write only when the test allows it. */
     private static final class Socket extends ChannelOutboundHandlerAdapter {
         final Queue<ChannelPromise> pending = new ArrayDeque<>();
         final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
