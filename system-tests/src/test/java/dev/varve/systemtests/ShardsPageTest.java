@@ -152,7 +152,10 @@ class ShardsPageTest {
     }
 
     private void runGrowing() throws IOException {
-        for (String line : lines(PAGE, "Keep keys together", "Limits")) {
+        List<String> lines = new ArrayList<>(lines(PAGE, "Keep keys together", "The balancer"));
+        lines.addAll(lines(PAGE, "Add a node", "Split, keep and move"));
+        lines.addAll(lines(PAGE, "The balancer", "Limits"));
+        for (String line : lines) {
             succeed(line);
             if (line.startsWith("cluster drain")) {
                 assertThat(succeed(line + " --stop")).contains("can get replicas again");
@@ -171,7 +174,8 @@ class ShardsPageTest {
         start("dev-cluster --nodes 4");
         KEYS.forEach(key -> succeed("put " + key + " " + key.repeat(200)));
 
-        List<String> lines = new ArrayList<>(lines(PAGE, "Enable shards", "Keep keys together"));
+        List<String> lines = new ArrayList<>(lines(PAGE, "Enable shards", "Add a node"));
+        lines.addAll(lines(PAGE, "Split, keep and move", "Keep keys together"));
         lines.addAll(lines(BACKUPS, "Backups", "One shard is lost"));
         for (String line : lines) {
             succeed(line.startsWith("shards move") ? withNodesOfThisCluster(line) : line);
