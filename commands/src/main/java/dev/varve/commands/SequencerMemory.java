@@ -46,9 +46,14 @@ public final class SequencerMemory {
     /** The most value memory that is counted for one command, so that every command fits. */
     final long commandBytesMax;
 
-    /** Changed only under the monitor of this object, like {@link #large}. */
+    /**
+     * For the stored values and large writes that are being decided: an eighth of the heap, from 16 to 64 MiB with the
+     * default limits, and at most 24 MiB on a single server. Changed only under the monitor of this object, like
+     * {@link #large}.
+     */
     final FairBudget values;
 
+    /** For all large scripts and transactions, and values above 8 MiB. A single script may take all of it. */
     final FairBudget large;
 
     final LockMemory lockMemory;

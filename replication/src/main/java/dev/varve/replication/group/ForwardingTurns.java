@@ -64,6 +64,7 @@ public final class ForwardingTurns {
     /** A turn is given up after this wait for memory. Two nodes that forward to each other hold each other's memory. */
     private static final long ENCODING_WAIT_MILLIS = 2000;
 
+    /** The commands that have a turn take at most the heap divided by this. A larger command gets its turn alone. */
     private static final int HEAP_DIVISOR = 16;
 
     private final Peers peers;
