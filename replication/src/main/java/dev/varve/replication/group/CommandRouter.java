@@ -7,7 +7,6 @@ import dev.varve.commands.RequestId;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.shards.WrongShard;
 import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.replication.node.Replica;
 import dev.varve.storage.StoreException;
@@ -16,7 +15,6 @@ import dev.varve.storage.io.Ticker;
 import dev.varve.storage.memory.Allocator;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
@@ -116,9 +114,9 @@ public final class CommandRouter {
     @GuardedBy("lock")
     private final List<RoutedCommand> inSparePlaces = new ArrayList<>();
 
-    /** The large forwarded commands after which their tenants have sent nothing. A repetition keeps their order. */
+    /** The large forwarded commands on whose keys their tenants have sent nothing since. */
     @GuardedBy("lock")
-    private final Map<Tenant, RoutedCommand> sentLast = new HashMap<>();
+    private final List<RoutedCommand> unpassed = new ArrayList<>();
 
     /** Null unless long work holds up the forwarded commands. */
     @GuardedBy("lock")
@@ -418,12 +416,17 @@ public final class CommandRouter {
     boolean takeBack(RoutedCommand routed, @Nullable StoreException doubt) {
         lock.lock();
         try {
-            if (closed || !forwarded.remove(routed)) {
+            if (closed) {
+                return false;
+            } else if (forwarded.remove(routed)) {
+                forwardedPlaces -= routed.places();
+            } else if (inSparePlaces.remove(routed)) {
+                places.charge(routed.tenant(), routed.places());
+            } else {
                 return false;
             }
             routed.doubt(doubt);
-            forwardedPlaces -= routed.places();
-            sentLast.remove(routed.tenant(), routed);
+            unpassed.remove(routed);
             room.releaseKept(routed);
             enqueueAgain(routed);
             return true;
@@ -432,12 +435,11 @@ public final class CommandRouter {
         }
     }
 
-    /** Like {@link #takeBack}, for a large command that was not accepted, and that no later one can have passed. */
-    boolean takeBackIfLast(RoutedCommand routed) {
+    /** Like {@link #takeBack}, for a large command that was not accepted, unless a later one shares a key with it. */
+    boolean takeBackUnlessPassed(RoutedCommand routed) {
         lock.lock();
         try {
-            boolean isLast = routed.places() == FORWARDED_MAX || routed.equals(sentLast.get(routed.tenant()));
-            return isLast && takeBack(routed, null);
+            return unpassed.contains(routed) && takeBack(routed, null);
         } finally {
             lock.unlock();
         }
@@ -612,10 +614,11 @@ public final class CommandRouter {
     @GuardedBy("lock")
     private void send(@Nullable String leader, RoutedCommand next) {
         next.target = leader;
+        if (!unpassed.isEmpty()) {
+            unpassed.removeIf(earlier -> earlier.tenant().equals(next.tenant()) && earlier.mayShareKeyWith(next));
+        }
         if (next.sizeBytes >= REFUSABLE_BYTES_MIN) {
-            sentLast.put(next.tenant(), next);
-        } else if (!sentLast.isEmpty()) {
-            sentLast.remove(next.tenant());
+            unpassed.add(next);
         }
         room.keepIfShared(next);
         next.forwardedNanos = ticker.nanos();
@@ -683,7 +686,7 @@ public final class CommandRouter {
                 known = inSparePlaces.remove(routed);
             }
             if (routed.sizeBytes >= REFUSABLE_BYTES_MIN) {
-                sentLast.remove(routed.tenant(), routed);
+                unpassed.remove(routed);
             }
             room.releaseKept(routed);
             more = !waiting.isEmpty();

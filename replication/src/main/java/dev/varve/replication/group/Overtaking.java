@@ -60,6 +60,13 @@ final class Overtaking {
                 && command.keys().stream().noneMatch(key -> heldKeys.get(hash(key)));
     }
 
+    /** Returns the sorted hashes of a command's keys; none if it reaches beyond its keys. */
+    static int[] keyHashes(Command command) {
+        return reachesBeyondKeys(command)
+                ? new int[0]
+                : command.keys().stream().mapToInt(Arrays::hashCode).sorted().toArray();
+    }
+
     private static boolean reachesBeyondKeys(Command command) {
         return command.users() != null
                 || command.deletesAll()

@@ -11,6 +11,7 @@ import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
 import dev.varve.storage.memory.Allocator;
+import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -75,6 +76,9 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
     @Nullable
     StoreException ambiguity;
 
+    /** Null until {@link #mayShareKeyWith} needs them. Guarded by the router's lock. */
+    private int @Nullable [] keyHashes;
+
     RoutedCommand(CommandRouter router, Command command, long deadlineNanos, Consumer<Outcome> callback) {
         this.router = router;
         this.command = command;
@@ -99,6 +103,24 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
     /** See {@link ForwardingTurns}. */
     boolean needsTurn() {
         return sizeBytes > ForwardingTurns.FREE_BYTES;
+    }
+
+    /** Returns whether the order of two commands may matter. The caller holds the router's lock. */
+    boolean mayShareKeyWith(RoutedCommand other) {
+        int[] own = keyHashes();
+        for (int hash : other.keyHashes()) {
+            if (Arrays.binarySearch(own, hash) >= 0) {
+                return true;
+            }
+        }
+        return own.length == 0 || other.keyHashes().length == 0;
+    }
+
+    private int[] keyHashes() {
+        if (keyHashes == null) {
+            keyHashes = Overtaking.keyHashes(command);
+        }
+        return keyHashes;
     }
 
     /** Returns the time until the deadline, which the sender may have moved. */
@@ -167,18 +189,26 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
     }
 
     private void failed(StoreException failure) {
-        if (failure.outcomeUnknown() && command.request() != null) {
-            doubt(failure);
-        }
+        doubt(doubtOf(failure));
         Descriptor descriptor = WrongShard.of(failure);
         MovedCommand.Successor next = router.successor();
         if (descriptor != null && next != null) {
             moveOn(next, descriptor);
-        } else if (failure.kind() == Kind.NO_LEADER || (ambiguity != null && PASSING.contains(failure.kind()))) {
+        } else if (isRepeatedAfter(failure)) {
             router.await(this);
         } else {
             end(failure);
         }
+    }
+
+    /** Returns the failure if the command may have been applied and a repetition can find that out, or else null. */
+    private @Nullable StoreException doubtOf(StoreException failure) {
+        return failure.outcomeUnknown() && command.request() != null ? failure : null;
+    }
+
+    private boolean isRepeatedAfter(StoreException failure) {
+        return failure.kind() == Kind.NO_LEADER
+                || ((ambiguity != null || doubtOf(failure) != null) && PASSING.contains(failure.kind()));
     }
 
     /**
@@ -224,8 +254,20 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
 
     @Override
     public void answered(Outcome answer) {
-        if (router.arrived(this)) {
+        if (!(answer instanceof Outcome.Failed failed && comesBack(failed.failure())) && router.arrived(this)) {
             accept(answer);
+        }
+    }
+
+    /** Queues a command that is to be sent again, before a later one can take its places. */
+    private boolean comesBack(StoreException failure) {
+        router.lock.lock();
+        try {
+            return WrongShard.of(failure) == null
+                    && isRepeatedAfter(failure)
+                    && router.takeBack(this, doubtOf(failure));
+        } finally {
+            router.lock.unlock();
         }
     }
 
@@ -244,7 +286,7 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
 
     @Override
     public void busy(String why) {
-        if (!router.takeBackIfLast(this)) {
+        if (!router.takeBackUnlessPassed(this)) {
             answered(new Outcome.Failed(new StoreException(
                     Kind.OVERLOADED, "the leader is overloaded (" + why + "); nothing was written. Try again later")));
         }

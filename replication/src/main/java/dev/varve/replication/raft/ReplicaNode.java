@@ -1,5 +1,6 @@
 package dev.varve.replication.raft;
 
+import com.alipay.sofa.jraft.Status;
 import com.alipay.sofa.jraft.entity.EnumOutter;
 import com.alipay.sofa.jraft.entity.PeerId;
 import com.alipay.sofa.jraft.entity.Task;
@@ -17,6 +18,7 @@ import com.alipay.sofa.jraft.rpc.impl.core.InstallSnapshotRequestProcessor;
 import com.alipay.sofa.jraft.rpc.impl.core.ReadIndexRequestProcessor;
 import com.alipay.sofa.jraft.rpc.impl.core.RequestVoteRequestProcessor;
 import com.alipay.sofa.jraft.rpc.impl.core.TimeoutNowRequestProcessor;
+import com.alipay.sofa.jraft.storage.LogManager;
 import com.alipay.sofa.jraft.util.ThreadPoolsFactory;
 import com.google.protobuf.Message;
 import dev.varve.replication.transport.RaftTransport;
@@ -586,11 +588,20 @@ public final class ReplicaNode implements AutoCloseable {
         StandIn standIn = largeEntries.add(data);
         proposal.whenFailed(() -> onPool(() -> {
             if (largeEntries.isUnwritten(standIn)) {
-                var _ = node.internals.log().getLastLogId(true); // Waits for the entries in the queue of the disk.
-                largeEntries.ended(standIn);
+                afterQueuedEntries(() -> largeEntries.ended(standIn));
             }
         }));
         return standIn.encode();
+    }
+
+    /** Runs a task once the entries in the queue of the disk are written. No thread waits for that. */
+    private void afterQueuedEntries(Runnable task) {
+        node.internals.log().appendEntries(new ArrayList<>(), new LogManager.StableClosure() {
+            @Override
+            public void run(Status status) {
+                task.run();
+            }
+        });
     }
 
     /** Proposes an entry that holds only the time. It makes the parts of an open large write void. */

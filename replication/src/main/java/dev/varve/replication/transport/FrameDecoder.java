@@ -1,9 +1,13 @@
 package dev.varve.replication.transport;
 
+import static java.util.Objects.requireNonNull;
+
+import dev.varve.replication.messages.MessageIds;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.memory.Purpose;
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.handler.codec.ByteToMessageDecoder;
 import io.netty.handler.codec.CorruptedFrameException;
@@ -11,6 +15,8 @@ import io.netty.handler.codec.TooLongFrameException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.List;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -20,7 +26,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The body of a large frame is charged to the {@link Allocator} first, and then read straight into its array. A
  * request for which there is no memory is skipped, and its receiver refuses it. Waiting would hold up the heartbeats
- * behind it. Confined to its event loop.
+ * behind it.
+ *
+ * <p>Only a forwarded write waits for a moment, and the connection with it. Its sender cannot repeat it once a later
+ * write of the same key has passed, and a node of 0.5.0 never repeats it. Confined to its event loop.
  */
 final class FrameDecoder extends ByteToMessageDecoder {
 
@@ -32,6 +41,9 @@ final class FrameDecoder extends ByteToMessageDecoder {
 
     /** Raft's usual messages are never refused. Each leader limits those that it has in flight. */
     private static final int USUAL_BYTES_MAX = 1 << 20;
+
+    /** A wait ends before the sender takes the connection for broken; see {@link PeerLink}. */
+    private static final int WAIT_MILLIS_MIN = 1500;
 
     private static final byte[] NO_BODY = {};
 
@@ -45,6 +57,14 @@ final class FrameDecoder extends ByteToMessageDecoder {
     private int limitBytes = FrameFormat.MAX_HELLO_BYTES;
     private boolean broken;
 
+    /** Null if no request may wait. */
+    private @Nullable Runnable regulate;
+
+    private int waitMillis;
+
+    /** True from a wait that has brought nothing until a write gets memory again. No write waits meanwhile. */
+    private boolean hasWaitedInVain;
+
     FrameDecoder(int maxFrameBytes, Allocator allocator, StallTimer stall) {
         this.allocator = allocator;
         this.stall = stall;
@@ -56,6 +76,30 @@ final class FrameDecoder extends ByteToMessageDecoder {
         limitBytes = maxFrameBytes;
     }
 
+    /**
+     * Lets forwarded writes wait for their memory.
+     *
+     * @param regulate runs when {@link #isWaiting} has changed. It must stop or resume the reading
+     */
+    void letWritesWait(TransportOptions options, Runnable regulate) {
+        this.waitMillis = Math.max(WAIT_MILLIS_MIN, options.patienceMillis() / 4 * 3);
+        this.regulate = regulate;
+    }
+
+    /** Returns whether a frame waits for its memory. */
+    boolean isWaiting() {
+        return arrival != null && arrival.isWaiting;
+    }
+
+    @Override
+    public void channelReadComplete(ChannelHandlerContext context) throws Exception {
+        if (isWaiting()) { // The superclass would read on, since it has got no frame.
+            context.fireChannelReadComplete();
+        } else {
+            super.channelReadComplete(context);
+        }
+    }
+
     @Override
     protected void decode(ChannelHandlerContext context, ByteBuf in, List<Object> out) {
         if (broken) {
@@ -63,7 +107,7 @@ final class FrameDecoder extends ByteToMessageDecoder {
             return;
         }
         broken = true;
-        Frame frame = arrival == null ? next(in) : proceed(arrival, in);
+        Frame frame = arrival == null ? next(context, in) : proceed(arrival, in);
         broken = false;
         if (frame != null) {
             out.add(frame);
@@ -71,7 +115,7 @@ final class FrameDecoder extends ByteToMessageDecoder {
     }
 
     /** Returns the next frame, or null if it is not complete yet. Throws an exception as soon as a field is invalid. */
-    private @Nullable Frame next(ByteBuf in) {
+    private @Nullable Frame next(ChannelHandlerContext context, ByteBuf in) {
         if (in.readableBytes() < FrameFormat.LENGTH_BYTES) {
             return null;
         }
@@ -101,8 +145,10 @@ final class FrameDecoder extends ByteToMessageDecoder {
         in.readBytes(head);
         int bodyBytes = (int) length - FrameFormat.MIN_LENGTH - envelopeBytes;
         if (isLarge) {
-            arrival = new Arrival(head, expected, bodyBytes);
-            return proceed(arrival, in);
+            Arrival large = new Arrival(head, expected, bodyBytes);
+            arrival = large;
+            reserve(context, large);
+            return proceed(large, in);
         }
         byte[] body = new byte[bodyBytes];
         in.readBytes(body);
@@ -125,11 +171,13 @@ final class FrameDecoder extends ByteToMessageDecoder {
         private final int expected;
         private final int bodyBytes;
         private final CRC32C crc = new CRC32C();
+        private final Frame header;
         private final Account memory;
 
         /** Null if there is no memory for it. */
-        private final byte @Nullable [] body;
+        private byte @Nullable [] body;
 
+        private boolean isWaiting;
         private int readBytes;
 
         Arrival(byte[] head, int expected, int bodyBytes) {
@@ -137,22 +185,76 @@ final class FrameDecoder extends ByteToMessageDecoder {
             this.expected = expected;
             this.bodyBytes = bodyBytes;
             crc.update(head);
-            Frame empty = frame(head, NO_BODY, null);
-            boolean isRequest = empty.kind() == MessageKind.REQUEST;
-            boolean isOwn = isRequest && empty.message() >= MessageNumbers.FIRST_OWN;
-            this.memory = allocator.open(isOwn ? Purpose.PEER : Purpose.NODE);
-            if (isOwn || (isRequest && bodyBytes > USUAL_BYTES_MAX)) {
-                int copies = isOwn && bodyBytes <= RaftTransport.DECODED_BYTES_MAX ? 2 : 1;
-                this.body = memory.tryCharge(copies * Allocator.sizeOf(bodyBytes)) ? new byte[bodyBytes] : null;
-            } else { // An answer has at most the size for which its caller has reserved memory.
-                memory.adopt(Allocator.sizeOf(bodyBytes));
-                this.body = new byte[bodyBytes];
+            this.header = frame(head, NO_BODY, null);
+            this.memory = allocator.open(isOwnRequest() ? Purpose.PEER : Purpose.NODE);
+        }
+
+        boolean isOwnRequest() {
+            return header.kind() == MessageKind.REQUEST && header.message() >= MessageNumbers.FIRST_OWN;
+        }
+    }
+
+    /** Gives a frame its array, lets it wait, or leaves it to be skipped. */
+    private void reserve(ChannelHandlerContext context, Arrival frame) {
+        long arrayBytes = Allocator.sizeOf(frame.bodyBytes);
+        long ownBytes = frame.bodyBytes <= RaftTransport.DECODED_BYTES_MAX ? 2 * arrayBytes : arrayBytes;
+        boolean isWrite = frame.isOwnRequest() && frame.header.message() == MessageIds.FORWARD;
+        boolean hasMemory = true;
+        if (isWrite) {
+            hasMemory = frame.memory.tryCharge(ownBytes);
+            hasWaitedInVain &= !hasMemory;
+        } else if (frame.isOwnRequest()) { // It cannot wait in line, so it passes the writes that do.
+            hasMemory = frame.memory.tryGrow(ownBytes);
+        } else if (frame.header.kind() == MessageKind.REQUEST && frame.bodyBytes > USUAL_BYTES_MAX) {
+            hasMemory = frame.memory.tryCharge(arrayBytes);
+        } else { // An answer has at most the size for which its caller has reserved memory.
+            frame.memory.adopt(arrayBytes);
+        }
+        if (hasMemory) {
+            frame.body = new byte[frame.bodyBytes];
+        } else if (isWrite && regulate != null && !hasWaitedInVain) {
+            frame.isWaiting = true;
+            regulate.run();
+            var _ = context.executor().schedule(() -> resume(context, frame, false), waitMillis, TimeUnit.MILLISECONDS);
+            frame.memory.await(ownBytes, () -> granted(context, frame));
+        }
+    }
+
+    /** Called on any thread. */
+    private void granted(ChannelHandlerContext context, Arrival frame) {
+        try {
+            context.executor().execute(() -> resume(context, frame, true));
+        } catch (RejectedExecutionException e) { // The network is closed.
+            frame.memory.close();
+        }
+    }
+
+    /** Ends a wait, and decodes what has arrived before the reading stopped. */
+    private void resume(ChannelHandlerContext context, Arrival frame, boolean hasMemory) {
+        if (!frame.isWaiting) {
+            return;
+        }
+        frame.isWaiting = false;
+        hasWaitedInVain = !hasMemory;
+        try {
+            if (hasMemory) {
+                frame.body = frame.memory.allocate(frame.bodyBytes);
+            } else {
+                frame.memory.close();
             }
+            requireNonNull(regulate).run();
+            channelRead(context, Unpooled.EMPTY_BUFFER);
+            channelReadComplete(context);
+        } catch (Exception | Error e) { // As Netty does for a read. The connection ends.
+            context.fireExceptionCaught(e);
         }
     }
 
     /** Reads what has arrived of a large frame. Returns the frame once it is complete. */
     private @Nullable Frame proceed(Arrival frame, ByteBuf in) {
+        if (frame.isWaiting) {
+            return null;
+        }
         int bytes = Math.min(in.readableBytes(), frame.bodyBytes - frame.readBytes);
         if (frame.body == null) {
             frame.crc.update(in.readSlice(bytes).nioBuffer());
@@ -168,12 +270,16 @@ final class FrameDecoder extends ByteToMessageDecoder {
         verify(frame.crc, frame.expected, Integer.BYTES + frame.head.length + (long) frame.bodyBytes);
         stall.stop();
         arrival = null;
-        return frame(frame.head, frame.body == null ? NO_BODY : frame.body, frame.memory);
+        byte[] body = frame.body == null ? NO_BODY : frame.body;
+        frame.body = null; // The timer of its wait may still refer to the frame.
+        return frame(frame.head, body, frame.memory);
     }
 
     @Override
     protected void handlerRemoved0(ChannelHandlerContext context) {
         if (arrival != null) {
+            arrival.isWaiting = false;
+            arrival.body = null;
             arrival.memory.close();
             arrival = null;
         }

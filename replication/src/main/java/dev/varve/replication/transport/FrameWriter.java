@@ -1,8 +1,8 @@
 package dev.varve.replication.transport;
 
 import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelDuplexHandler;
 import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.ChannelPromise;
 import io.netty.channel.PendingWriteQueue;
 import org.jspecify.annotations.Nullable;
@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * a slow peer would otherwise cost a second copy of each frame. Later frames queue behind a large one. Confined to its
  * event loop.
  */
-final class FrameWriter extends ChannelOutboundHandlerAdapter {
+final class FrameWriter extends ChannelDuplexHandler {
 
     private static final int SLICE_BYTES = 128 << 10;
 
@@ -23,6 +23,12 @@ final class FrameWriter extends ChannelOutboundHandlerAdapter {
 
     FrameWriter(StallTimer stall) {
         this.stall = stall;
+    }
+
+    @Override
+    public void channelRead(ChannelHandlerContext context, Object bytes) {
+        stall.heard();
+        context.fireChannelRead(bytes);
     }
 
     @Override

@@ -172,8 +172,8 @@ final class Network {
 
     /** Adds the handlers that read and write the frames of a new connection. */
     FrameDecoder addFraming(Channel channel, int maxFrameBytes) {
-        FrameDecoder decoder = new FrameDecoder(maxFrameBytes, allocator, new StallTimer(channel, options));
-        channel.pipeline().addLast(new FrameWriter(new StallTimer(channel, options)), decoder);
+        FrameDecoder decoder = new FrameDecoder(maxFrameBytes, allocator, StallTimer.ofInput(channel, options));
+        channel.pipeline().addLast(new FrameWriter(StallTimer.ofOutput(channel, options)), decoder);
         return decoder;
     }
 

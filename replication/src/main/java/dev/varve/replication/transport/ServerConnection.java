@@ -90,6 +90,7 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         this.greeting = new CalleeGreeting(network.identity, network.security);
         this.ordered = new DefaultEventExecutor(
                 new DefaultThreadFactory("varve-raft-append-" + network.identity.node(), true));
+        decoder.letWritesWait(network.options, this::regulate);
     }
 
     @Override
@@ -509,15 +510,16 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
 
     private void regulate() {
         if (lane != Lane.ROOT) {
-            channel.config().setAutoRead(channel.isWritable());
+            channel.config().setAutoRead(channel.isWritable() && !decoder.isWaiting());
             return;
         }
         int calls = network.options.maxCallsInFlight();
         int bytes = network.options.maxPendingBytes();
-        boolean full = inProgress.size() >= calls || inProgressBytes >= bytes || !channel.isWritable();
+        boolean blocked = !channel.isWritable() || decoder.isWaiting();
+        boolean full = inProgress.size() >= calls || inProgressBytes >= bytes || blocked;
         // Long commands may keep seven eighths of the calls in progress for minutes.
         int callsLow = calls - Math.ceilDiv(calls, 8);
-        boolean room = inProgress.size() <= callsLow && inProgressBytes <= bytes / 2 && channel.isWritable();
+        boolean room = inProgress.size() <= callsLow && inProgressBytes <= bytes / 2 && !blocked;
         boolean reading = channel.config().isAutoRead();
         if (reading && full) {
             channel.config().setAutoRead(false);

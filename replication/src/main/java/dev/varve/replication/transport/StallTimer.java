@@ -6,7 +6,8 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Ends a connection that stops in the middle of a large frame. The frame holds memory for which other work may wait,
- * and TCP never reports a peer that is only frozen. Confined to the event loop.
+ * and TCP never reports a peer that is only frozen. A receiver that pauses on purpose has not stopped. Confined to the
+ * event loop.
  */
 final class StallTimer {
 
@@ -17,13 +18,30 @@ final class StallTimer {
 
     private final Channel channel;
     private final int lookMillis;
+    private final boolean isOfInput;
     private boolean inFrame;
     private boolean scheduled;
     private int idleLooks;
 
-    StallTimer(Channel channel, TransportOptions options) {
+    private StallTimer(Channel channel, TransportOptions options, boolean isOfInput) {
         this.channel = channel;
         this.lookMillis = Math.max(LOOK_MILLIS_MIN, options.patienceMillis());
+        this.isOfInput = isOfInput;
+    }
+
+    /** Returns the timer for the frames that a connection receives. */
+    static StallTimer ofInput(Channel channel, TransportOptions options) {
+        return new StallTimer(channel, options, true);
+    }
+
+    /** Returns the timer for the frames that a connection sends. */
+    static StallTimer ofOutput(Channel channel, TransportOptions options) {
+        return new StallTimer(channel, options, false);
+    }
+
+    /** Notes that the peer has sent something. It is not frozen, even if it does not read. */
+    void heard() {
+        idleLooks = 0;
     }
 
     /** Notes that a frame has begun, or has advanced. */
@@ -45,9 +63,17 @@ final class StallTimer {
         var _ = channel.eventLoop().schedule(this::look, lookMillis, TimeUnit.MILLISECONDS);
     }
 
+    /** A connection also pauses while its peer takes no answers. That is the peer's stall. */
+    private boolean isPaused() {
+        return isOfInput && !channel.config().isAutoRead() && channel.isWritable();
+    }
+
     private void look() {
         scheduled = false;
         if (!inFrame || !channel.isOpen()) {
+            return;
+        } else if (isPaused()) {
+            advance();
             return;
         } else if (idleLooks++ < LOOKS) {
             schedule();

@@ -255,18 +255,48 @@ class CommandRouterTest {
     }
 
     @Test
+    void aWriteThatTheLeaderRefusesStaysAheadOfTheNextWriteOfItsKey() {
+        leader = "n1";
+        submit("large", Commands.put("k".getBytes(UTF_8), new byte[10 << 20]));
+        submit("small", Commands.put("k".getBytes(UTF_8), new byte[1]));
+
+        arrivals.getFirst().answered(notLeading());
+        runDelayed();
+
+        assertThat(arrivals).hasSize(2).containsOnly(arrivals.getFirst());
+        arrivals.getLast().answered(new Outcome.Committed(1));
+        arrivals.getLast().answered(new Outcome.Committed(2));
+        assertThat(told).containsExactly("large 1", "small 2");
+    }
+
+    @Test
+    void writesForWhichTheLeaderHasNoMemoryAreRepeatedAfterWritesOfOtherKeys() {
+        leader = "n1";
+        submit("a", Commands.put("a".getBytes(UTF_8), new byte[1 << 20]));
+        submit("b", Commands.put("b".getBytes(UTF_8), new byte[1 << 20]));
+        submit("c");
+
+        arrivals.get(0).busy("no memory");
+        arrivals.get(1).busy("no memory");
+        runDelayed();
+
+        assertThat(sent).containsExactly("n1 a", "n1 b", "n1 c", "n1 a", "n1 b");
+        assertThat(told).isEmpty();
+    }
+
+    @Test
     void aWriteForWhichTheLeaderHasNoMemoryIsRepeatedUnlessALaterOneMayHavePassedIt() {
         leader = "n1";
         submit("alone", Commands.put("alone".getBytes(UTF_8), new byte[1 << 20]).by(new Sender("other", 0, 0)));
         submit("passed", Commands.put("passed".getBytes(UTF_8), new byte[1 << 20]));
-        submit("next");
+        submit("next", Commands.put("passed".getBytes(UTF_8), new byte[1]));
 
         arrivals.get(0).busy("no memory");
         arrivals.get(1).busy("no memory");
         runDelayed();
         arrivals.getLast().answered(new Outcome.Committed(1));
 
-        assertThat(sent).containsExactly("n1 alone", "n1 passed", "n1 next", "n1 alone");
+        assertThat(sent).containsExactly("n1 alone", "n1 passed", "n1 passed", "n1 alone");
         assertThat(told).containsExactly("passed OVERLOADED", "alone 1");
     }
 

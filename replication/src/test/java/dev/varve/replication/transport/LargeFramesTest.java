@@ -8,6 +8,7 @@ import com.alipay.sofa.jraft.entity.RaftOutter.EntryMeta;
 import com.alipay.sofa.jraft.rpc.RpcRequests.AppendEntriesRequest;
 import com.google.protobuf.ByteString;
 import dev.varve.replication.messages.BodyWriter;
+import dev.varve.replication.messages.MessageIds;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.memory.Purpose;
@@ -26,6 +27,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayDeque;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Queue;
 import java.util.Random;
 import java.util.concurrent.BlockingQueue;
@@ -33,6 +35,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -41,7 +44,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(60)
 class LargeFramesTest {
 
-    private static final int OWN = MessageNumbers.FIRST_OWN;
+    private static final int OWN = MessageIds.FORWARD + 1;
     private static final byte[] BODY = random(700_000);
 
     /** Other nodes may hold 1 MiB. */
@@ -56,13 +59,20 @@ class LargeFramesTest {
     }
 
     private static byte[] request(long call, byte[] body) {
+        return request(call, OWN, body);
+    }
+
+    private static byte[] request(long call, int message, byte[] body) {
         return ByteBufUtil.getBytes(
-                FrameFormat.encode(UnpooledByteBufAllocator.DEFAULT, MessageKind.REQUEST, call, OWN, body));
+                FrameFormat.encode(UnpooledByteBufAllocator.DEFAULT, MessageKind.REQUEST, call, message, body));
     }
 
     private void receive(byte[] bytes, int from, int to, int step) {
         if (channel.pipeline().first() == null) {
-            FrameDecoder decoder = new FrameDecoder(1 << 20, allocator, timer());
+            channel.freezeTime();
+            TransportOptions options = TransportOptions.defaults();
+            FrameDecoder decoder = new FrameDecoder(1 << 20, allocator, StallTimer.ofInput(channel, options));
+            decoder.letWritesWait(options, () -> channel.config().setAutoRead(!decoder.isWaiting()));
             decoder.trust();
             channel.pipeline().addLast(decoder);
         }
@@ -75,9 +85,9 @@ class LargeFramesTest {
         receive(bytes, 0, bytes.length, 64 << 10);
     }
 
-    private StallTimer timer() {
+    private FrameWriter writer() {
         channel.freezeTime();
-        return new StallTimer(channel, TransportOptions.defaults());
+        return new FrameWriter(StallTimer.ofOutput(channel, TransportOptions.defaults()));
     }
 
     private void pass(int seconds) {
@@ -133,6 +143,98 @@ class LargeFramesTest {
         assertThatThrownBy(channel::checkException).hasMessageContaining("has not advanced");
     }
 
+    @Test
+    void aFrameDoesNotStallWhileItsReceiverPauses() {
+        byte[] bytes = request(1, BODY);
+        receive(bytes, 0, 100, 100);
+        channel.config().setAutoRead(false);
+        pass(60);
+        assertThat(channel.isOpen()).isTrue();
+
+        channel.config().setAutoRead(true);
+        pass(10);
+
+        assertThat(channel.isOpen()).isFalse();
+    }
+
+    @Test
+    void aFrameDoesNotStallWhileItsReceiverAnswersEarlierCalls() {
+        channel.pipeline().addLast(new Socket(), writer());
+        Network.write(channel, Unpooled.wrappedBuffer(BODY), () -> {});
+
+        for (int i = 0; i < 10; i++) {
+            pass(5);
+            assertThat(channel.isOpen()).isTrue();
+            channel.writeInbound(Unpooled.wrappedBuffer(new byte[1]));
+        }
+    }
+
+    @Test
+    void aForwardedWriteWaitsForItsMemoryAndLaterRequestsStayBehindIt() {
+        Account other = allocator.open(Purpose.PEER);
+        other.charge(1);
+        receive(request(1, MessageIds.FORWARD, BODY));
+        receive(request(2, MessageIds.FORWARD, new byte[] {5}));
+        pass(1);
+        assertThat(channel.config().isAutoRead()).isFalse();
+        assertThat(channel.inboundMessages()).isEmpty();
+
+        other.close();
+        pass(10);
+
+        assertThat(channel.<Frame>readInbound().body()).isEqualTo(BODY);
+        assertThat(channel.<Frame>readInbound().body()).containsExactly(5);
+        assertThat(channel.config().isAutoRead()).isTrue();
+        assertThat(allocator.usedBytes(Purpose.PEER)).isEqualTo(2 << 20);
+    }
+
+    @Test
+    void afterAWaitInVainWritesAreSkippedUntilOneGetsMemory() {
+        Account other = allocator.open(Purpose.PEER);
+        other.charge(1);
+        receive(request(1, MessageIds.FORWARD, BODY));
+        pass(2);
+        receive(request(2, MessageIds.FORWARD, BODY));
+        assertThat(channel.<Frame>readInbound().isSkipped()).isTrue();
+        assertThat(channel.<Frame>readInbound().isSkipped()).isTrue();
+        assertThat(allocator.waiting()).isZero();
+
+        other.close();
+        receive(request(3, MessageIds.FORWARD, BODY));
+        receive(request(4, MessageIds.FORWARD, BODY));
+
+        assertThat(channel.inboundMessages()).hasSize(1);
+        assertThat(allocator.waiting()).isOne();
+        var _ = channel.close();
+        assertThat(allocator.waiting()).isZero();
+    }
+
+    @Test
+    void forwardedWritesThatExceedTheMemoryTogetherAllArriveInOrder() throws Exception {
+        try (Peers peers = new Peers()) {
+            RaftTransport caller = peers.start("a");
+            peers.allocator = allocator;
+            BlockingQueue<CallHandler.Reply> replies = new LinkedBlockingQueue<>();
+            peers.start("b").handle(MessageIds.FORWARD, (_, _, reply) -> replies.add(reply));
+            List<CompletableFuture<Object>> calls = Stream.generate(() -> call(caller, MessageIds.FORWARD))
+                    .limit(8)
+                    .toList();
+
+            for (int i = 0; i < calls.size(); i++) {
+                CallHandler.Reply reply = replies.take();
+                while (i + 1 < calls.size() && allocator.waiting() == 0) {
+                    assertThat(calls.get(i + 1)).as("the next write").isNotDone();
+                    Thread.onSpinWait();
+                }
+                reply.answer(new byte[] {(byte) i});
+            }
+
+            for (int i = 0; i < calls.size(); i++) {
+                assertThat(calls.get(i).get()).isEqualTo(new byte[] {(byte) i});
+            }
+        }
+    }
+
     /** A socket that completes a write only when the test allows it. */
     private static final class Socket extends ChannelOutboundHandlerAdapter {
         final Queue<ChannelPromise> pending = new ArrayDeque<>();
@@ -157,7 +259,7 @@ class LargeFramesTest {
     @Test
     void framesLeaveInSlicesAndInOrder() {
         Socket socket = new Socket();
-        channel.pipeline().addLast(socket, new FrameWriter(timer()));
+        channel.pipeline().addLast(socket, writer());
         ByteArrayOutputStream all = new ByteArrayOutputStream();
         AtomicInteger released = new AtomicInteger();
         for (byte[] frame : new byte[][] {BODY, {1}, BODY, {2}}) {
@@ -179,7 +281,7 @@ class LargeFramesTest {
 
     @Test
     void aReceiverThatStopsWithinAFrameLosesItsConnectionAndTheMemoryIsFreed() {
-        channel.pipeline().addLast(new Socket(), new FrameWriter(timer()));
+        channel.pipeline().addLast(new Socket(), writer());
         AtomicInteger released = new AtomicInteger();
         Network.write(channel, Unpooled.wrappedBuffer(BODY), released::incrementAndGet);
         Network.write(channel, Unpooled.wrappedBuffer(BODY), released::incrementAndGet);
@@ -244,9 +346,9 @@ class LargeFramesTest {
             BlockingQueue<CallHandler.Reply> replies = new LinkedBlockingQueue<>();
             peers.start("b").handle(OWN, (_, _, reply) -> replies.add(reply));
 
-            CompletableFuture<Object> first = call(caller);
+            CompletableFuture<Object> first = call(caller, OWN);
             CallHandler.Reply reply = replies.take();
-            assertThat(call(caller).get()).asString().contains("no free memory", "--memory");
+            assertThat(call(caller, OWN).get()).asString().contains("no free memory", "--memory");
             reply.answer(new BodyWriter(0).longBytes(BODY));
 
             assertThat((byte[]) first.get()).hasSize(Integer.BYTES + BODY.length);
@@ -259,9 +361,9 @@ class LargeFramesTest {
     }
 
     /** The result is the answer, or the reason why the peer was busy. */
-    private static CompletableFuture<Object> call(RaftTransport caller) {
+    private static CompletableFuture<Object> call(RaftTransport caller, int message) {
         CompletableFuture<Object> result = new CompletableFuture<>();
-        caller.call("b", OWN, BODY, 60_000, new CallCallback() {
+        caller.call("b", message, BODY, 60_000, new CallCallback() {
             @Override
             public void answered(byte[] body) {
                 result.complete(body);

@@ -369,8 +369,8 @@ class ShardTransportTest {
 
     private static Frame decode(ByteBuf frame) {
         EmbeddedChannel channel = new EmbeddedChannel();
-        FrameDecoder decoder =
-                new FrameDecoder(1 << 20, Allocator.unlimited(), new StallTimer(channel, TransportOptions.defaults()));
+        FrameDecoder decoder = new FrameDecoder(
+                1 << 20, Allocator.unlimited(), StallTimer.ofInput(channel, TransportOptions.defaults()));
         decoder.trust();
         channel.pipeline().addLast(decoder);
         channel.writeInbound(frame);

@@ -6,7 +6,7 @@ public enum Purpose {
     TRANSFER,
     /** The arguments and the replies of requests. They leave enough for the largest {@link #WORK}. */
     REQUEST,
-    /** The large requests of other nodes, until they are answered. They are refused rather than kept waiting. */
+    /** The large requests of other nodes, until they are answered. They wait for a moment at most. */
     PEER,
     /** What a read, a write or a script needs while it runs. It may use all that requests leave. */
     WORK,
