@@ -27,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  * One try to commit a merge, on the leader of its target: lock, prepare, drain, decide. It is a spanning write whose
  * decision is a split. Its command locks the target as that of a {@link Split} does, and a {@link LockSet} locks the
  * source. The {@link Coordinator} takes the steps after the decision. Guarded by the sequencer's lock.
+ *
+ * <p>An expired key must stay expired. So the decision waits until the target's clock has reached the expiry time of
+ * the source, and no attempt begins while that time is more than half a second ahead.
  */
 final class MergeAttempt implements Role, LockSet.Owner {
 

@@ -30,6 +30,10 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>At most one write of the intake row is in flight, and a page is written only if no other write or request has
  * followed its request. So the row always describes the copy. Guarded by the sequencer's lock.
+ *
+ * <p>While the intake is open, the target refuses splits and trims, and logs no swept time. Expiry and the sweeps pass
+ * over the source's range, which they would otherwise delete as foreign. Pages skip quotas, and claim space as puts do.
+ * A cancel that meets a decision in flight waits for it, and reports that the shards are merged.
  */
 final class MergeTarget {
 

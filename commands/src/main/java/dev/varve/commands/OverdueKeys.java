@@ -19,6 +19,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A reader that meets a deadline asks {@link #mayBeOverdue}, which costs a look at the clock. Only if so, it lets
  * the leader log its time if that is {@linkplain #needsTime needed}, and reads again through a {@link #snapshot}. A
  * stale read never waits, and goes by the clock of its node. Thread-safe.
+ *
+ * <p>A follower's clock is behind the leader's by its lag, so it may notice a deadline that much later. A node that has
+ * just started asks the leader before it trusts its clock.
  */
 public final class OverdueKeys {
 

@@ -34,6 +34,9 @@ import org.jspecify.annotations.Nullable;
  * write, and the {@link Participant} the other one. Until the shard has a descriptor, this object sends nothing and
  * sets no timer.
  *
+ * <p>A retired shard answers commands and locks with {@code WrongShard}, and runs no expiry or sweeps. It still logs
+ * its time for reads that began before the merge, and it reports and forgets its decisions.
+ *
  * <p>The public methods are thread-safe, and never block. The sequencer's lock guards everything else.
  */
 public final class ShardLeader {

@@ -46,6 +46,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>That takes a second or two, during which requests are refused. Cursors and snapshots of the old store fail with
  * {@link Kind#CLOSED}. No request sees parts of both stores. Thread-safe.
+ *
+ * <p>Meanwhile the other nodes get failures for the messages of the replica. The connections stay open, so they count
+ * this node as reachable for three seconds after its last status.
  */
 public final class ClusterNode implements ServedStore {
 

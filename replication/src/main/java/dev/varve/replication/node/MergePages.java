@@ -27,7 +27,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Carries the pages of merges: a replica answers as a source, and its leader fetches as a target. Thread-safe. */
+/**
+ * Carries the pages of merges: a replica answers as a source, and its leader fetches as a target. Thread-safe.
+ *
+ * <p>Pages share the {@code --catch-up-bytes-per-second} of the target's node, except while the source is frozen.
+ */
 final class MergePages implements MergeHost {
 
     /** A changed source answers {@code INVALID_ARGUMENT}. After any other failure the next replica is asked. */

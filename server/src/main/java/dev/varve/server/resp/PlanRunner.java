@@ -29,6 +29,11 @@ import org.jspecify.annotations.Nullable;
  * Carries out the commands of one connection that use the store. Commands that have arrived together form a
  * {@link Pipeline}. Only one pipeline is in flight, so the commands take effect in their order, whatever their keys are
  * and whichever node leads. Used only on the connection's event loop.
+ *
+ * <p>With shards, neighbouring commands of one shard form one read or write, and many such parts form one spanning
+ * command. A shard shares such a command only if it is known to have a leader. If the command fails without an effect,
+ * its parts are sent one by one. A write gets further time only after a reply to its client, so the first part may then
+ * fail although its shard is sound.
  */
 final class PlanRunner {
 

@@ -22,6 +22,10 @@ import org.slf4j.LoggerFactory;
  * <p>Where the shard does not have all these keys, the feed closes itself. Feeds of the children, of the parents, or
  * of the merged shard take its place among its {@link ShardFeeds}.
  *
+ * <p>A feed does not read the frozen source of a merge, and waits for its finish or abort. If that takes longer than
+ * {@link #PAGELESS_SECONDS_MAX} seconds, the feed fails, even if the merged shard already serves. A feed also waits
+ * while its replica has a later change of users than this node.
+ *
  * <p>One thread at a time uses a feed. Only {@link #refresh}, {@link #next} and {@link #bytesAhead} wait for the disk,
  * and none waits for another node.
  */

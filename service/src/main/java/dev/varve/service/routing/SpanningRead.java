@@ -39,6 +39,9 @@ import org.jspecify.annotations.Nullable;
  * Runs steps of a read on keys of any shards, as of one moment and with the users that the shards knew by then. It
  * first tries {@linkplain #withoutLocks without locks}. If that fails, this step and all later ones run
  * {@linkplain #underLocks under locks}. One thread at a time.
+ *
+ * <p>The rounds cannot serve a step that scans, or that uses a key which it has not named, a large value which it has
+ * not announced, a hash whose fields have deadlines, or rows for which no local replica has the same head.
  */
 final class SpanningRead implements ReadRouter.Spanning {
 

@@ -24,6 +24,9 @@ import org.slf4j.LoggerFactory;
  * Estimates the size of the own keys of the shards that this node leads. The figures of a store cannot tell: they
  * include the retained log, and for some time after a split the keys of the other shard. So this class samples the
  * index, in the background. Thread-safe.
+ *
+ * <p>The estimate is at most the store's live bytes, which count tables as compressed. So a shard of small values that
+ * compress well is reported smaller than {@code varve du} shows.
  */
 final class OwnSizes {
 

@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides when a retired shard is gone, and deletes the replicas of gone shards. It does so also while the balancer is
  * paused. Used by the thread of {@link ShardJobs}.
+ *
+ * <p>A retired shard is gone when each running replica has confirmed that no backup needs it, and its leader has
+ * confirmed that it has no prepared row and no decision row.
  */
 final class Retirements {
 

@@ -11,6 +11,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides what a shard without a move needs, as a pure function of the catalogue and the reports. It corrects the
  * catalogue, refills missing replicas, and deletes those that have left their group.
+ *
+ * <p>A replica is missing if the node of a voter answers, but has no replica or another member. That node has lost its
+ * disk, or has skipped the split by a checkpoint. Its refill waits while an ancestor on that node may still link the
+ * child. An early refill would be safe too, since the new member has not voted, but it would copy the data.
+ *
+ * <p>A replica is deleted when its node has no voter, and the shard has no move and no child to link. The order names
+ * the member. A move to that node waits for the delete, and then creates another member, so a late order cannot hit it.
  */
 final class Upkeep {
 

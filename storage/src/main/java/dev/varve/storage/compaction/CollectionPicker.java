@@ -31,6 +31,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A quiet store also starts a pass for compression, for key order, or for less dead space ({@link #pickAtRest}).
  * A shard does not wait for the factor either, to free what a split has left ({@link #pickAfterSplit}).
+ *
+ * <p>A child knows the segments from before its split by the origin in their ids. The parent remembers them in memory,
+ * and after a restart leaves them to ordinary passes.
  */
 public final class CollectionPicker {
 
