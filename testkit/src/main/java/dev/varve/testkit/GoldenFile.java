@@ -3,6 +3,8 @@ package dev.varve.testkit;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
 
 /**
  * Compares the output of a test with a text file that is stored beside the tests. {@code -Dgolden.rewrite=true}
@@ -11,6 +13,7 @@ import java.nio.file.Path;
 public final class GoldenFile {
 
     private static final Path DIRECTORY = Path.of("src/test/resources/golden");
+    private static final Path REFERENCE = Path.of("../docs/reference");
 
     private GoldenFile() {}
 
@@ -26,6 +29,28 @@ public final class GoldenFile {
         if (!expected.equals(text)) {
             throw new AssertionError(file + " contains\n" + expected + "\nbut the test produced\n" + text
                     + "\nIf the change is intended, run the test again with -Dgolden.rewrite=true");
+        }
+    }
+
+    /** Fails if a generated page of {@code docs/reference} differs from the text, which is Markdown. */
+    public static void comparePage(String name, String text) throws IOException {
+        Path file = REFERENCE.resolve(name);
+        String page = "<!-- A test generates this page. CONTRIBUTING.md says how to change it. -->\n\n" + text;
+        if (Boolean.getBoolean("golden.rewrite")) {
+            Files.writeString(file, page);
+            return;
+        }
+        List<String> present = Files.exists(file) ? Files.readAllLines(file) : List.of();
+        List<String> wanted = page.lines().toList();
+        if (!present.equals(wanted)) {
+            int line = Arrays.mismatch(present.toArray(), wanted.toArray());
+            throw new AssertionError(
+                    """
+                    docs/reference/%s is out of date. Line %d should be:
+                    %s
+                    Do not edit the page. Generate it again:
+                    mvn test -pl cli -am -Dtest='*ReferenceTest' -Dgolden.rewrite=true \
+                    -Dsurefire.failIfNoSpecifiedTests=false""".formatted(name, line + 1, line < wanted.size() ? wanted.get(line) : "(the end)"));
         }
     }
 }

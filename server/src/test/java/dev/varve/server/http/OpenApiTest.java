@@ -30,10 +30,15 @@ class OpenApiTest {
 
     @BeforeAll
     static void read() throws IOException {
+        description = parse();
+    }
+
+    /** Returns the description as maps, lists and strings. */
+    static Map<?, ?> parse() throws IOException {
         try (InputStream file = Objects.requireNonNull(Endpoints.class.getResourceAsStream("openapi.json"));
                 JsonParser parser = new JsonFactory().createParser(ObjectReadContext.empty(), file)) {
             parser.nextToken();
-            description = (Map<?, ?>) value(parser);
+            return (Map<?, ?>) value(parser);
         }
     }
 
@@ -58,7 +63,7 @@ class OpenApiTest {
     }
 
     /** What stands at a place of the description, such as {@code components}, {@code schemas}. */
-    private static Object at(Object from, String... names) {
+    static Object at(Object from, String... names) {
         Object found = from;
         for (String name : names) {
             found = Objects.requireNonNull(((Map<?, ?>) found).get(name), () -> "no " + Arrays.toString(names));
