@@ -55,7 +55,8 @@ public final class ZipSource implements Source {
     private static final List<String> SIGNATURES = List.of("PK\3\4", "PK\5\6");
 
     private static final Duration ZONE_OFFSET_MAX = Duration.ofHours(14);
-    private static final String DAMAGED = "its directory is damaged";
+    private static final String DAMAGED = "its directory is damaged. Copy it again. If it is appended to a program,"
+            + " unpack it, and import the directory";
     private static final String SPLIT = "it is one of several parts. Join them first ('zip -s 0 FILE --out WHOLE.zip')";
 
     private record Found(byte[] key, ZipArchiveEntry entry) {}

@@ -13,6 +13,9 @@ import org.jspecify.annotations.Nullable;
  */
 public record KeyMapping(byte[] prefix, boolean allDatabases) {
 
+    static final String EMPTY_KEY =
+            "Redis has an empty key, which Varve cannot store. Rename it in Redis, or import with a --prefix.";
+
     static final String LOOKS_LIKE_OTHER_DATABASE = "Database 0 has a key that begins with " + Database.PREFIX
             + ", which could replace a key of another database. Rename it in Redis; 'redis-cli --scan --pattern \""
             + Database.PREFIX + "*\"' finds it.";
@@ -27,7 +30,7 @@ public record KeyMapping(byte[] prefix, boolean allDatabases) {
     /** Returns why a key cannot be imported, or null. */
     public @Nullable String refusal(int database, byte[] name) {
         if (prefix.length + name.length == 0) {
-            return "Redis has an empty key, which Varve does not take.";
+            return EMPTY_KEY;
         }
         if (allDatabases && database == 0 && isOfOtherDatabase(key(0, name))) {
             return LOOKS_LIKE_OTHER_DATABASE;

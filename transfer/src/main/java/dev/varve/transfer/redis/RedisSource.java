@@ -553,7 +553,7 @@ public final class RedisSource implements Source {
     private @Nullable String refusal(byte[] name) {
         byte[] key = Prefix.add(prefix, name);
         if (key.length == 0) {
-            return "Redis has an empty key, which Varve does not take.";
+            return KeyMapping.EMPTY_KEY;
         }
         if (allDatabases && info.address().database() == 0 && new String(key, ISO_8859_1).startsWith(Database.PREFIX)) {
             return KeyMapping.LOOKS_LIKE_OTHER_DATABASE;

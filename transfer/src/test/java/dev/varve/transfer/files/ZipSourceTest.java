@@ -180,6 +180,20 @@ class ZipSourceTest {
     }
 
     @Test
+    void aZip64FileBehindAProgramIsRefusedWithARemedy() throws IOException {
+        ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+        bytes.writeBytes("#!/bin/sh\nexit\n".getBytes(UTF_8));
+        try (ZipArchiveOutputStream zip = new ZipArchiveOutputStream(bytes)) {
+            zip.setUseZip64(Zip64Mode.Always);
+            zip.putArchiveEntry(new ZipArchiveEntry("a"));
+            zip.closeArchiveEntry();
+        }
+        assertThatThrownBy(() -> open(bytes.toByteArray()))
+                .isInstanceOf(TransferException.class)
+                .hasMessageEndingWith("If it is appended to a program, unpack it, and import the directory.");
+    }
+
+    @Test
     void aDamagedHeaderInTheDirectoryHidesNoEntries() throws IOException {
         ByteBuffer zip = zip(UTF_8, "a", "b", "c");
         zip.put(header(zip, 1), (byte) 0);
