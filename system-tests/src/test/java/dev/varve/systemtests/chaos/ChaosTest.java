@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * <p>Clients write and read single keys, counters and groups of keys through all nodes, some with conditions or a time
  * to live. One or two faults happen at a time, half of them to the leader. The wall clock of one node is always two
  * hours ahead. Partitions have any two sides, and elections also happen while all disks are slow. Faults for which this
- * machine lacks a tool or right are left out.
+ * machine lacks a tool or right are left out. For example, slow disks need a C compiler.
  *
  * <p>All calls must be linearizable: 503 and 507 mean "not applied", 504 and lost answers "perhaps, at any time from
  * now on". The checker can order only short histories, so each set of keys is checked after 220 calls, and an undecided
@@ -41,7 +41,9 @@ import org.junit.jupiter.params.provider.EnumSource;
  * has state that a merge must keep. In the end every job has ended, no prepared row stays, and the replicas of each
  * shard are equal. A run goes on until it has split, merged, moved, drained and spanned shards, without faults once its
  * time is over, and fails if it never does. Each third fault is {@linkplain JobAim aimed} at a step of a job. A run of
- * two minutes or more ends with a {@link Sleep}.
+ * two minutes or more ends with a {@link Sleep}. An archiver runs too, and is also killed. The latest restored moment
+ * must have the same strings as the cluster. A gap in the archive is no violation, but the report says how much of the
+ * run can be restored.
  *
  * <p>After each fault, each set of keys must take a write again. A run fails if no call completes for a minute while
  * the cluster is sound.

@@ -23,7 +23,21 @@ import org.junit.jupiter.api.Timeout;
 /**
  * Disturbs each procedure at each of its steps. No list of steps is kept: a run without a disturbance finds them.
  *
- * <p>A <em>row</em> is a procedure, a step and a disturbance. There are thousands, so the seed draws them.
+ * <p>A step is a request or an answer. The test fails if no procedure reaches some step of {@code Job.Step}. Clients
+ * use all nodes from the disturbance on, and the test then checks this:
+ *
+ * <ul>
+ *   <li>All reads and writes are linearizable, and no acknowledged write is lost. A recovery keeps what the survivors
+ *       had.
+ *   <li>While only one node is away, the others serve all keys. That also holds with slow disks.
+ *   <li>A node is not ready while it is cut off alone, or lacks a replica for which it votes.
+ *   <li>After the fault, the job ends, all replicas return and are equal, and no key stays locked.
+ *   <li>Retired shards can be deleted, and the shards of a cancelled merge can still be merged.
+ *   <li>A backup that has reported success restores. A user whose removal was confirmed is refused everywhere.
+ * </ul>
+ *
+ * <p>A <em>row</em> is a procedure, a step and a disturbance. There are thousands, so the seed draws them. Each run
+ * also has the rows that have found faults.
  *
  * <ul>
  *   <li>{@code -Dvarve.steps.rows=N} sets their number.

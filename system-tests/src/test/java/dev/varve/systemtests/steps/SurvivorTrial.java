@@ -23,7 +23,21 @@ import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Recovers one {@link SurvivorState} as an operator would, and then lets the lost nodes return. */
+/**
+ * Recovers one {@link SurvivorState} as an operator would, and then lets the lost nodes return.
+ *
+ * <p>A surviving node has some prefix of each recorded log, and has applied a shorter one. The trial writes such a
+ * state to real stores, runs {@code varve shards recover --all} once, and checks this:
+ *
+ * <ul>
+ *   <li>Each key from before the job is readable, and so is each later write in the survivor's log of its shard. A
+ *       prepared part of a spanning write counts while the survivor has the decision row.
+ *   <li>Each key has one shard, no job hangs, and no key stays locked.
+ *   <li>A survivor that lacks a range gets a refusal that names the restore, and keeps its replicas. If it has one
+ *       partner of a merge, the trial follows that advice, and finds each key in the cluster or in a named copy.
+ *   <li>The lost nodes return one at a time, two with their old disks and one empty, and serve the same keys.
+ * </ul>
+ */
 final class SurvivorTrial {
 
     enum End {
