@@ -93,6 +93,11 @@ final class ReservingFileSystem implements FileSystem {
     }
 
     @Override
+    public boolean countsReferences(Path file) {
+        return files.countsReferences(file);
+    }
+
+    @Override
     public boolean link(Path file, Path name) throws IOException {
         return files.link(file, name);
     }

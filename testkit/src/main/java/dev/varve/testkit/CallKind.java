@@ -26,6 +26,7 @@ public enum CallKind {
     WRITE(true),
     SYNC(true),
     SIZE(false),
+    REFERENCES(false),
     TRUNCATE(true),
     PREALLOCATE(true),
     CLOSE(false);

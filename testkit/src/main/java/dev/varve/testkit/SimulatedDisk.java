@@ -296,6 +296,10 @@ public final class SimulatedDisk {
         });
     }
 
+    boolean hasName(SectorFile file) {
+        return files.containsValue(file);
+    }
+
     /** Returns the total size of all files. A file with several names counts once. */
     long usedBytes() {
         Set<SectorFile> counted = Collections.newSetFromMap(new IdentityHashMap<>());

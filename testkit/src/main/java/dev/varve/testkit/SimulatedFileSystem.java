@@ -43,6 +43,8 @@ public final class SimulatedFileSystem implements FileSystem {
     private long capacityBytes = UNBOUNDED;
     private boolean residentReads = true;
     private boolean linksAllowed = true;
+    private volatile boolean countsReferences;
+    private long freedBytesMax;
     private LongSupplier wallMicros = () -> 0;
 
     /** Creates a file system on an empty disk. */
@@ -136,6 +138,48 @@ public final class SimulatedFileSystem implements FileSystem {
         }
     }
 
+    /** Sets whether {@link StoreFile#isLastReference} works, as on Linux. By default it does not, as on Windows. */
+    public void setCountsReferences(boolean counts) {
+        countsReferences = counts;
+    }
+
+    @Override
+    public boolean countsReferences(Path file) {
+        return countsReferences;
+    }
+
+    /** Returns the most space that one delete, truncation or close has freed since the last call of this method. */
+    public long takeFreedBytesMax() {
+        synchronized (disk) {
+            long most = freedBytesMax;
+            freedBytesMax = 0;
+            return most;
+        }
+    }
+
+    /** Returns the size of the files that are deleted but still open. The capacity does not count them. */
+    public long namelessBytes() {
+        synchronized (disk) {
+            return handles.stream()
+                    .map(handle -> handle.file)
+                    .distinct()
+                    .filter(file -> !disk.hasName(file))
+                    .mapToLong(SectorFile::size)
+                    .sum();
+        }
+    }
+
+    private long descriptors(SectorFile file) {
+        return handles.stream().filter(handle -> handle.file == file).count();
+    }
+
+    /** Notes that a file has lost a name or a descriptor. */
+    private void released(SectorFile file) {
+        if (file.size() > freedBytesMax && !disk.hasName(file) && descriptors(file) == 0) {
+            freedBytesMax = file.size();
+        }
+    }
+
     @Override
     public StoreFile create(Path file) throws IOException {
         Path path = absolute(file);
@@ -192,7 +236,13 @@ public final class SimulatedFileSystem implements FileSystem {
     @Override
     public void delete(Path file) throws IOException {
         Path path = absolute(file);
-        run(IoCall.of(CallKind.DELETE, path), () -> disk.delete(path));
+        run(IoCall.of(CallKind.DELETE, path), () -> {
+            SectorFile deleted = disk.isDirectory(path) ? null : disk.find(path);
+            disk.delete(path);
+            if (deleted != null) {
+                released(deleted);
+            }
+        });
     }
 
     @Override
@@ -417,7 +467,16 @@ public final class SimulatedFileSystem implements FileSystem {
         public void truncate(long size) throws IOException {
             run(IoCall.of(CallKind.TRUNCATE, path, size, -1), () -> {
                 requireWritable();
+                freedBytesMax = Math.max(freedBytesMax, file.size() - size);
                 touch(file).truncate(size);
+            });
+        }
+
+        @Override
+        public boolean isLastReference() throws IOException {
+            return call(IoCall.of(CallKind.REFERENCES, path), () -> {
+                requireWritable();
+                return countsReferences && !disk.hasName(file) && descriptors(file) == 1;
             });
         }
 
@@ -442,6 +501,7 @@ public final class SimulatedFileSystem implements FileSystem {
                 if (!closed) {
                     closed = true;
                     handles.remove(this);
+                    released(file);
                     begin(IoCall.of(CallKind.CLOSE, path), 0, part -> {});
                 }
             }

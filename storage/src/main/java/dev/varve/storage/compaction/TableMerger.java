@@ -9,6 +9,7 @@ import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.RangeTombstones;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableWriter;
+import dev.varve.storage.io.FileDeleter;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.log.Segment;
@@ -38,6 +39,7 @@ public final class TableMerger {
     private static final Logger logger = LoggerFactory.getLogger(TableMerger.class);
 
     private final FileSystem files;
+    private final FileDeleter deleter;
     private final Path directory;
     private final StoreId storeId;
     private final LongSupplier ids;
@@ -56,6 +58,7 @@ public final class TableMerger {
      */
     public TableMerger(
             FileSystem files,
+            FileDeleter deleter,
             Path directory,
             StoreId storeId,
             LongSupplier ids,
@@ -64,6 +67,7 @@ public final class TableMerger {
             int inlineBytesMax,
             Codec codec) {
         this.files = files;
+        this.deleter = deleter;
         this.directory = directory;
         this.storeId = storeId;
         this.ids = ids;
@@ -163,7 +167,7 @@ public final class TableMerger {
     public void delete(long id) {
         Path path = path(id);
         try {
-            files.delete(path);
+            deleter.delete(path);
         } catch (IOException e) {
             logger.warn("cannot delete {}, which is no longer needed: {}", path, e.getMessage());
         }

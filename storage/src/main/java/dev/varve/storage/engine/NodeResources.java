@@ -5,6 +5,7 @@ import dev.varve.storage.index.CacheMemory;
 import dev.varve.storage.index.KeyCache;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.ReadThreads;
+import dev.varve.storage.io.Reclaimer;
 import dev.varve.storage.log.SharedDisk;
 import dev.varve.storage.maintenance.IdleCache;
 import dev.varve.storage.maintenance.MemtableBudget;
@@ -123,13 +124,19 @@ public final class NodeResources {
     /** Adds the store in a directory. */
     synchronized Seat join(Path directory) {
         boolean isRoot = directory.toAbsolutePath().normalize().equals(root);
-        Seat seat = new Seat(isRoot, seats.isEmpty() ? new ReadThreads() : seats.getFirst().readThreads);
+        Seat seat = seats.isEmpty()
+                ? new Seat(isRoot, new ReadThreads(), newReclaimer())
+                : new Seat(isRoot, seats.getFirst().readThreads, seats.getFirst().reclaimer);
         seats.add(seat);
         if (!isRoot) {
             shardStores = shardStores + 1;
             environment.allocator().addReplica();
         }
         return seat;
+    }
+
+    private Reclaimer newReclaimer() {
+        return new Reclaimer(environment.files(), this::roomBytes, work.pacer()::logIsIdle);
     }
 
     private synchronized void leave(Seat seat) {
@@ -145,6 +152,7 @@ public final class NodeResources {
         if (seats.isEmpty()) {
             seat.readThreads.close();
             objects.clear();
+            seat.reclaimer.close();
         }
     }
 
@@ -186,12 +194,14 @@ public final class NodeResources {
 
         private final boolean isRoot;
         private final ReadThreads readThreads;
+        private final Reclaimer reclaimer;
         private final KeyCache keys = cache.open();
         private final SharedDisk.Seat diskSeat;
         private volatile @Nullable StoreUse use;
         private volatile MemtableBudget.@Nullable Account account;
 
-        private Seat(boolean isRoot, ReadThreads readThreads) {
+        private Seat(boolean isRoot, ReadThreads readThreads, Reclaimer reclaimer) {
+            this.reclaimer = reclaimer;
             this.isRoot = isRoot;
             this.readThreads = readThreads;
             this.diskSeat = disk.join(isRoot);
@@ -207,6 +217,10 @@ public final class NodeResources {
 
         ReadThreads readThreads() {
             return readThreads;
+        }
+
+        Reclaimer reclaimer() {
+            return reclaimer;
         }
 
         SharedDisk.Seat disk() {

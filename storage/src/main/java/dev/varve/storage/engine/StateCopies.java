@@ -4,6 +4,7 @@ import dev.varve.storage.files.HeldFiles;
 import dev.varve.storage.files.ShardDirectories;
 import dev.varve.storage.files.StoreCopy;
 import dev.varve.storage.files.StoreDirectory;
+import dev.varve.storage.io.FileDeleter;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.maintenance.Flusher;
 import dev.varve.storage.manifest.ManifestEdit;
@@ -19,12 +20,14 @@ import java.util.Set;
 final class StateCopies {
 
     private final StoreDirectory directory;
+    private final FileDeleter deleter;
     private final Log log;
     private final Applier applier;
     private final Upkeep upkeep;
 
-    StateCopies(StoreDirectory directory, Log log, Applier applier, Upkeep upkeep) {
+    StateCopies(StoreDirectory directory, FileDeleter deleter, Log log, Applier applier, Upkeep upkeep) {
         this.directory = directory;
+        this.deleter = deleter;
         this.log = log;
         this.applier = applier;
         this.upkeep = upkeep;
@@ -46,7 +49,7 @@ final class StateCopies {
                 fresh ? pinFresh() : upkeep.background().editor().pin()) {
             ManifestState held = pinned.state().shipped();
             log.seal(Set.copyOf(held.segments()));
-            return HeldFiles.link(directory.environment(), directory.path(), name, held);
+            return HeldFiles.link(directory.environment(), deleter, directory.path(), name, held);
         }
     }
 

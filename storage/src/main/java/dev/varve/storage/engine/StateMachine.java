@@ -23,6 +23,7 @@ import dev.varve.storage.index.KeyCache;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.FileDeleter;
 import dev.varve.storage.io.WaitLog;
 import dev.varve.storage.log.GroupCommit;
 import dev.varve.storage.log.Log;
@@ -170,7 +171,8 @@ public final class StateMachine implements Closeable {
                     listener.forced(nanos, writes, bytes);
                 });
         this.clockLag = new ClockLag(directory, log.state().timeMicros(), this::clusterLevel);
-        this.copies = new StateCopies(directory, log, applier, upkeep);
+        FileDeleter deleter = seat.reclaimer().deleterOf(directory.path());
+        this.copies = new StateCopies(directory, deleter, log, applier, upkeep);
         this.halt = new SplitHalt(directory, applier, copies);
         this.holds = new Holds(log, environment.ticker());
         this.quiet = new Quiet(environment.ticker(), node::load, holds::keepFiles);
@@ -194,7 +196,8 @@ public final class StateMachine implements Closeable {
                     options.segmentBytes(),
                     options.codec(),
                     segments,
-                    seat.disk().valueBuffers());
+                    seat.disk().valueBuffers(),
+                    deleter);
             valueSegments.open(found.values());
             directory.removeLeftovers(log);
             log.keepSpare();
@@ -204,6 +207,7 @@ public final class StateMachine implements Closeable {
                     idleness, applier, versions, log, () -> lastCheckpoint().appliedIndex(), upkeep::releaseSealed);
             upkeep.start(new Background(
                     directory,
+                    deleter,
                     options,
                     owner,
                     log,

@@ -4,6 +4,7 @@ import dev.varve.storage.files.ShippedState.ShippedFile;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.FileDeleter;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.log.LogCopy;
@@ -32,6 +33,7 @@ import org.jspecify.annotations.Nullable;
 public final class HeldFiles implements Closeable {
 
     private final Environment environment;
+    private final FileDeleter deleter;
     private final Path directory;
     private final ShippedState contents;
     private final Map<FileName, Long> modifiedMicros;
@@ -74,8 +76,13 @@ public final class HeldFiles implements Closeable {
     }
 
     private HeldFiles(
-            Environment environment, Path directory, ShippedState contents, Map<FileName, Long> modifiedMicros) {
+            Environment environment,
+            FileDeleter deleter,
+            Path directory,
+            ShippedState contents,
+            Map<FileName, Long> modifiedMicros) {
         this.environment = environment;
+        this.deleter = deleter;
         this.directory = directory;
         this.contents = contents;
         this.modifiedMicros = modifiedMicros;
@@ -86,24 +93,27 @@ public final class HeldFiles implements Closeable {
     /**
      * Creates the links. Where the file system has no hard links, copies the files.
      *
+     * @param deleter deletes the links when the hold ends
      * @param data the store's directory
      * @param name the name of the hold's directory; no other hold may use it
      * @param state the checkpoint; its files are complete, and must stay until this returns
      */
-    public static HeldFiles link(Environment environment, Path data, String name, ManifestState state)
+    public static HeldFiles link(
+            Environment environment, FileDeleter deleter, Path data, String name, ManifestState state)
             throws IOException {
-        return link(environment, data, data.resolve(FileName.HELD).resolve(name), state);
+        return link(environment, deleter, data, data.resolve(FileName.HELD).resolve(name), state);
     }
 
     /** Returns a second hold of the same files. The store does not know it, so it lasts when the store is closed. */
     public HeldFiles linkAgain(String name) throws IOException {
-        return link(environment, directory, directory.resolveSibling(name), contents.state());
+        return link(environment, deleter, directory, directory.resolveSibling(name), contents.state());
     }
 
-    private static HeldFiles link(Environment environment, Path data, Path directory, ManifestState state)
+    private static HeldFiles link(
+            Environment environment, FileDeleter deleter, Path data, Path directory, ManifestState state)
             throws IOException {
         FileSystem files = environment.files();
-        remove(files, directory);
+        remove(files, deleter, directory);
         files.createDirectories(directory);
         List<ShippedFile> shipped = new ArrayList<>();
         Map<FileName, Long> modified = new HashMap<>();
@@ -124,13 +134,13 @@ public final class HeldFiles implements Closeable {
             }
         } catch (IOException | RuntimeException e) {
             try {
-                remove(files, directory);
+                remove(files, deleter, directory);
             } catch (IOException suppressed) {
                 e.addSuppressed(suppressed);
             }
             throw e;
         }
-        return new HeldFiles(environment, directory, new ShippedState(state, shipped), modified);
+        return new HeldFiles(environment, deleter, directory, new ShippedState(state, shipped), modified);
     }
 
     /** Returns the names of the files of a checkpoint. */
@@ -141,10 +151,10 @@ public final class HeldFiles implements Closeable {
         return Stream.of(segments, values, tables).flatMap(names -> names).toList();
     }
 
-    private static void remove(FileSystem files, Path directory) throws IOException {
+    private static void remove(FileSystem files, FileDeleter deleter, Path directory) throws IOException {
         if (files.exists(directory)) {
             for (String name : files.list(directory)) {
-                files.delete(directory.resolve(name));
+                deleter.delete(directory.resolve(name));
             }
             files.delete(directory);
         }
@@ -260,7 +270,7 @@ public final class HeldFiles implements Closeable {
         for (FileName name : ended == null ? List.copyOf(finished) : List.<FileName>of()) {
             finished.remove(name);
             released.add(name);
-            environment.files().delete(directory.resolve(name.toString()));
+            deleter.delete(directory.resolve(name.toString()));
         }
     }
 
@@ -275,7 +285,7 @@ public final class HeldFiles implements Closeable {
             try {
                 closeFile();
             } finally {
-                remove(environment.files(), directory);
+                remove(environment.files(), deleter, directory);
             }
         }
     }

@@ -151,6 +151,15 @@ public final class DiskFileSystem implements FileSystem {
         Files.delete(file);
     }
 
+    /**
+     * Only ext4 and XFS count here. Other machines read the files of a network file system unnoticed, and other
+     * processes those below an overlay.
+     */
+    @Override
+    public boolean countsReferences(Path file) {
+        return calls != null && calls.isOnExt4OrXfs(file);
+    }
+
     @Override
     public boolean link(Path file, Path name) throws IOException {
         try {

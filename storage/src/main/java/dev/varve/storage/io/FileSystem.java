@@ -72,6 +72,11 @@ public interface FileSystem {
     /** Deletes a file or an empty directory. Open {@link StoreFile}s of a file stay usable. */
     void delete(Path file) throws IOException;
 
+    /** True if {@link StoreFile#isLastReference} can be trusted for this file. False if in doubt. */
+    default boolean countsReferences(Path file) {
+        return false;
+    }
+
     /**
      * Creates a hard link: a second name for the same file.
      *

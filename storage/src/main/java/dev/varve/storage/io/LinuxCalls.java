@@ -59,9 +59,13 @@ final class LinuxCalls {
     private static final int CALLING_THREAD = 0;
 
     private static final int F_OFD_SETLK = 37;
+    private static final int F_SETSIG = 10;
+    private static final int F_SETLEASE = 1024;
     private static final int F_DUPFD_CLOEXEC = 1030;
     private static final int MFD_CLOEXEC = 1;
     private static final short F_WRLCK = 1;
+    private static final short F_UNLCK = 2;
+    private static final int SIGURG = 23;
 
     /**
      * Size of a {@code struct flock}: type and whence (2 bytes each), start and length at 8 and 16, the process at 24.
@@ -70,12 +74,22 @@ final class LinuxCalls {
     private static final int FLOCK_BYTES = 32;
 
     private static final int AT_EMPTY_PATH = 0x1000;
+    private static final int STATX_NLINK = 0x4;
     private static final int STATX_BLOCKS = 0x400;
 
     /** Size of a {@code struct statx}, and the offset of its number of 512-byte blocks. */
     private static final int STATX_BYTES = 256;
 
     private static final int STATX_BLOCKS_OFFSET = 48;
+
+    /** The offset of the number of names. The mask of the valid fields is at 0. */
+    private static final int STATX_NLINK_OFFSET = 16;
+
+    /** Size of a {@code struct statfs}. It begins with the magic number of the file system. */
+    private static final int STATFS_BYTES = 120;
+
+    private static final long EXT4_MAGIC = 0xEF53;
+    private static final long XFS_MAGIC = 0x58465342;
 
     private static final int ENOENT = 2;
     private static final int EINTR = 4;
@@ -125,10 +139,8 @@ final class LinuxCalls {
      * @param flags flags of open(2)
      */
     Descriptor open(Path file, int flags) throws IOException {
-        byte[] name = file.toString().getBytes(NAMES);
         try (Arena arena = Arena.ofConfined()) {
-            MemorySegment path = arena.allocate(name.length + 1L);
-            MemorySegment.copy(name, 0, path, ValueLayout.JAVA_BYTE, 0, name.length);
+            MemorySegment path = nameOf(file, arena);
             return call(s -> {
                 int number;
                 do {
@@ -137,6 +149,13 @@ final class LinuxCalls {
                 return opened(s, file, number);
             });
         }
+    }
+
+    private static MemorySegment nameOf(Path file, Arena arena) {
+        byte[] name = file.toString().getBytes(NAMES);
+        MemorySegment path = arena.allocate(name.length + 1L);
+        MemorySegment.copy(name, 0, path, ValueLayout.JAVA_BYTE, 0, name.length);
+        return path;
     }
 
     /**
@@ -365,6 +384,45 @@ final class LinuxCalls {
                     call(s -> LinuxFunctions.statx(s.state, file.number, path, AT_EMPTY_PATH, STATX_BLOCKS, result));
             return outcome == 0 ? 512 * result.get(ValueLayout.JAVA_LONG, STATX_BLOCKS_OFFSET) : Long.MAX_VALUE;
         }
+    }
+
+    /** True if the file exists, and lies on ext4, one of its predecessors, or XFS. */
+    boolean isOnExt4OrXfs(Path file) {
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment path = nameOf(file, arena);
+            MemorySegment result = arena.allocate(STATFS_BYTES, Long.BYTES);
+            int outcome = call(s -> LinuxFunctions.statfs(s.state, path, result));
+            long magic = result.get(ValueLayout.JAVA_LONG, 0);
+            return outcome == 0 && (magic == EXT4_MAGIC || magic == XFS_MAGIC);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** True if the system reports that the link count of a file is 0. */
+    boolean hasNoName(Descriptor file) throws IOException {
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment path = arena.allocate(1);
+            MemorySegment result = arena.allocate(STATX_BYTES, Long.BYTES);
+            int outcome =
+                    call(s -> LinuxFunctions.statx(s.state, file.number, path, AT_EMPTY_PATH, STATX_NLINK, result));
+            return outcome == 0
+                    && (result.get(ValueLayout.JAVA_INT, 0) & STATX_NLINK) != 0
+                    && result.get(ValueLayout.JAVA_INT, STATX_NLINK_OFFSET) == 0;
+        }
+    }
+
+    /**
+     * True if no process has opened the file besides, or still maps it through a descriptor that it has closed. Linux
+     * grants a write lease only then (fcntl(2)). It also refuses if leases are off, or if another user owns the file.
+     *
+     * <p>The lease is returned at once. A process that opens the file in between makes Linux send a signal. The usual
+     * one, SIGIO, would end this process, so it is replaced by SIGURG, which is ignored.
+     */
+    boolean isOnlyDescriptor(Descriptor file) throws IOException {
+        return call(s -> LinuxFunctions.fcntl(s.state, file.number, F_SETSIG, SIGURG) == 0
+                && LinuxFunctions.fcntl(s.state, file.number, F_SETLEASE, F_WRLCK) == 0
+                && LinuxFunctions.fcntl(s.state, file.number, F_SETLEASE, F_UNLCK) == 0);
     }
 
     /**

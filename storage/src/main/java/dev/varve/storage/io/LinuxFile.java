@@ -231,6 +231,17 @@ final class LinuxFile implements StoreFile {
         }
     }
 
+    /** The names come first: a file without a name can get neither a new name nor, by a name, a new descriptor. */
+    @Override
+    public boolean isLastReference() throws IOException {
+        begin();
+        try {
+            return calls.hasNoName(descriptor) && calls.isOnlyDescriptor(descriptor);
+        } finally {
+            end();
+        }
+    }
+
     @Override
     public void preallocate(long size) throws IOException {
         begin();

@@ -79,6 +79,11 @@ final class LinuxFunctions {
                 found("memfd_create") == 0 ? null : handle("memfd_create");
     }
 
+    /** Also linked on first use. Null if the C library has no such function. */
+    private static final class Mounts {
+        private static final @Nullable MethodHandle STATFS = found("statfs") == 0 ? null : handle("statfs");
+    }
+
     private LinuxFunctions() {}
 
     /** Links all functions, or fails. */
@@ -146,6 +151,20 @@ final class LinuxFunctions {
             return (int) onFile(FCNTL, state, file, command, argument.address(), 0);
         } finally {
             Reference.reachabilityFence(argument);
+        }
+    }
+
+    static int fcntl(MemorySegment state, int file, int command, int argument) throws Throwable {
+        return (int) onFile(FCNTL, state, file, command, argument, 0);
+    }
+
+    /** Also returns -1 if the C library has no such function. */
+    static int statfs(MemorySegment state, MemorySegment path, MemorySegment result) throws Throwable {
+        MethodHandle function = Mounts.STATFS;
+        try {
+            return function == null ? -1 : (int) onMemory(function, state, path, result.address(), 0, 0, 0, 0);
+        } finally {
+            Reference.reachabilityFence(result);
         }
     }
 

@@ -99,6 +99,15 @@ public interface StoreFile extends Closeable {
     void truncate(long size) throws IOException;
 
     /**
+     * True if nobody else can read this file: it has no name, and no process has another descriptor or a mapping from
+     * one. False if the system cannot tell. Only for writable files where the file system {@linkplain
+     * FileSystem#countsReferences counts references}.
+     */
+    default boolean isLastReference() throws IOException {
+        return false;
+    }
+
+    /**
      * True if all blocks of the file are allocated, as far as the system can tell. File systems that never overwrite in
      * place allocate new blocks for each write, even after {@link #preallocate}. There any write may fail for lack of
      * space.

@@ -6,6 +6,9 @@
  * {@code java.nio.file.Files}, file channels and, on Linux, direct system calls. Interrupts of threads do not affect
  * them. {@link dev.varve.storage.io.Environment} bundles what a store needs of the outside world.
  *
+ * <p>A running store deletes its large files through {@link dev.varve.storage.io.DeletedFiles}, which frees their space
+ * in steps.
+ *
  * <p>Every implementation keeps these durability rules, and every user relies on them:
  *
  * <ul>

@@ -5,6 +5,7 @@ import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.io.BufferPool;
+import dev.varve.storage.io.FileDeleter;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.StoreFile;
 import java.io.IOException;
@@ -32,6 +33,7 @@ public final class ValueSegments {
     private final Codec codec;
     private final SegmentSet segments;
     private final BufferPool buffers;
+    private final FileDeleter deleter;
 
     /** Creates the value segments of a store that is alone. */
     public ValueSegments(
@@ -42,7 +44,16 @@ public final class ValueSegments {
             int segmentBytes,
             Codec codec,
             SegmentSet segments) {
-        this(files, directory, storeId, ids, segmentBytes, codec, segments, new BufferPool(BUFFER_BYTES));
+        this(
+                files,
+                directory,
+                storeId,
+                ids,
+                segmentBytes,
+                codec,
+                segments,
+                new BufferPool(BUFFER_BYTES),
+                files::delete);
     }
 
     /**
@@ -51,6 +62,7 @@ public final class ValueSegments {
      * @param codec compresses uncompressed values
      * @param segments receives the segments
      * @param buffers lends the write buffers
+     * @param deleter deletes the segments that are removed
      */
     public ValueSegments(
             FileSystem files,
@@ -60,7 +72,9 @@ public final class ValueSegments {
             int segmentBytes,
             Codec codec,
             SegmentSet segments,
-            BufferPool buffers) {
+            BufferPool buffers,
+            FileDeleter deleter) {
+        this.deleter = deleter;
         this.buffers = buffers;
         this.files = files;
         this.directory = directory;
@@ -114,7 +128,7 @@ public final class ValueSegments {
             logger.warn("cannot close {}, which is no longer needed: {}", path, e.getMessage());
         }
         try {
-            files.delete(path);
+            deleter.delete(path);
         } catch (IOException e) {
             logger.warn("cannot remove {}, which is no longer needed: {}", path, e.getMessage());
         }

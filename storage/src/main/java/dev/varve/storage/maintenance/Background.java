@@ -11,6 +11,7 @@ import dev.varve.storage.index.BlockCache;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.io.FileDeleter;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.ValueSegmentInfo;
 import dev.varve.storage.log.ValueSegments;
@@ -52,6 +53,7 @@ public final class Background implements AutoCloseable {
      */
     public Background(
             StoreDirectory directory,
+            FileDeleter deleter,
             StateOptions options,
             LogOwner owner,
             Log log,
@@ -71,6 +73,7 @@ public final class Background implements AutoCloseable {
         StoreId storeId = manifest.state().storeId();
         TableMerger merger = new TableMerger(
                 environment.files(),
+                deleter,
                 directory.path(),
                 storeId,
                 manifest::nextFileId,
@@ -78,7 +81,8 @@ public final class Background implements AutoCloseable {
                 valueSegments,
                 options.inlineValueBytes(),
                 options.codec());
-        this.editor = new VersionEditor(directory, log, versions, tables, merger, damages, owner == LogOwner.GROUP);
+        this.editor =
+                new VersionEditor(directory, deleter, log, versions, tables, merger, damages, owner == LogOwner.GROUP);
         this.collector = new Collector(log, editor, manifest::state, readers, options.segmentBytes(), damages, quiet);
         CompactionPicker picker = new CompactionPicker(options.memtableBytes());
         CompactionRunner runner = new CompactionRunner(

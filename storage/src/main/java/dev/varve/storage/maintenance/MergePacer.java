@@ -42,6 +42,11 @@ public final class MergePacer {
         rate.waited(nanos);
     }
 
+    /** True if no writer has waited for an fsync in the last moments. */
+    public boolean logIsIdle() {
+        return rate.isAlone();
+    }
+
     /**
      * Waits as long as a merge should that has just read the given bytes.
      *

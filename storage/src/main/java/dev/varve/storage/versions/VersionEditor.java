@@ -8,7 +8,7 @@ import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileHeader;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
-import dev.varve.storage.io.FileSystem;
+import dev.varve.storage.io.FileDeleter;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.log.LogPosition;
 import dev.varve.storage.log.Segment;
@@ -42,7 +42,7 @@ public final class VersionEditor {
 
     private static final Logger logger = LoggerFactory.getLogger(VersionEditor.class);
 
-    private final FileSystem files;
+    private final FileDeleter deleter;
     private final Path directory;
     private final Manifest manifest;
     private final Log log;
@@ -60,19 +60,21 @@ public final class VersionEditor {
     private final Set<Long> dropped = new HashSet<>();
 
     /**
+     * @param deleter deletes the segments that are no longer needed
      * @param tables creates the reader of a table
      * @param merger deletes the tables that are no longer needed
      * @param keepsLog true if entries of the log must stay readable by index after their flush, as Raft needs
      */
     public VersionEditor(
             StoreDirectory directory,
+            FileDeleter deleter,
             Log log,
             VersionSet versions,
             Function<TableInfo, TableReader> tables,
             TableMerger merger,
             Damages damages,
             boolean keepsLog) {
-        this.files = directory.environment().files();
+        this.deleter = deleter;
         this.directory = directory.path();
         this.manifest = directory.manifest();
         this.log = log;
@@ -444,7 +446,7 @@ public final class VersionEditor {
         }
         Path path = directory.resolve(segment.name().toString());
         try {
-            files.delete(path);
+            deleter.delete(path);
         } catch (IOException e) {
             logger.warn("cannot delete {}, which is no longer needed: {}", path, e.getMessage());
         }

@@ -51,7 +51,15 @@ class TableMergerTest {
         ValueSegments values = new ValueSegments(
                 DiskFileSystem.instance(), directory, STORE, () -> ++lastId, 1 << 20, codec, segments);
         TableMerger merger = new TableMerger(
-                DiskFileSystem.instance(), directory, STORE, () -> ++lastId, segments, values, 4 << 10, codec);
+                DiskFileSystem.instance(),
+                DiskFileSystem.instance()::delete,
+                directory,
+                STORE,
+                () -> ++lastId,
+                segments,
+                values,
+                4 << 10,
+                codec);
         MergeResult merged = merger.write(new MergeRequest(
                 level,
                 digits().cursor(),
