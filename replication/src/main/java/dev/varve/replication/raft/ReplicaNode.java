@@ -77,8 +77,9 @@ public final class ReplicaNode implements AutoCloseable {
     private static final int STAND_MILLIS = 20;
 
     static {
-        // JRaft keeps up to 256 buffers of up to 4 MiB in each thread that creates messages. The heap is smaller.
-        System.getProperties().putIfAbsent("jraft.max_collector_size_per_thread", "0");
+        // JRaft's pools keep up to 256 buffers of up to 4 MiB in each thread that creates messages. Each pooled object
+        // also refers to its thread. A virtual thread that has ended would so keep its task, and the value in that.
+        System.getProperties().putIfAbsent("jraft.recyclers.maxCapacityPerThread", "0");
     }
 
     private final ReplicaOptions options;

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.alipay.sofa.jraft.Node;
 import com.alipay.sofa.jraft.NodeManager;
 import com.alipay.sofa.jraft.util.ByteBufferCollector;
+import com.alipay.sofa.jraft.util.RecyclableByteBufferList;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
@@ -108,6 +109,9 @@ class ReplicaNodeTest {
         ByteBufferCollector buffer = ByteBufferCollector.allocateByRecyclers(512 << 10);
 
         assertThat(buffer.recycle()).as("kept by JRaft").isFalse();
+        assertThat(RecyclableByteBufferList.newInstance().recycle())
+                .as("a list that refers to its thread is kept by JRaft")
+                .isFalse();
     }
 
     @Test
