@@ -239,6 +239,20 @@ class LauncherTest {
                 .contains("malloc 4 1");
     }
 
+    @Test
+    void onlyANodeOfAClusterWithLittleMemoryHasNoOptimizingCompiler() throws Exception {
+        String quickOnly = "-XX:TieredStopAtLevel=1";
+        Path config = Files.writeString(directory.resolve("node.yaml"), "memory: 256MiB\nraft: \"[::1]:7000\"\n");
+        assertThat(launch(Map.of(), "server", "--config", config.toString())).contains(quickOnly);
+        assertThat(launch(Map.of(), "server", "--memory=383MiB", "--raft", "n1:7000")).contains(quickOnly);
+        assertThat(launch(Map.of(), "server", "--memory=384MiB", "--raft=n1:7000")).doesNotContain(quickOnly);
+        assertThat(launch(Map.of(), "server", "--memory=256MiB")).doesNotContain(quickOnly);
+
+        beInContainer(256);
+        assertThat(launch(Map.of("VARVE_RAFT", "n1:7000"), "server")).contains(quickOnly);
+        assertThat(launch(Map.of(), "server")).doesNotContain(quickOnly);
+    }
+
     /** A JVM does not start if its initial heap exceeds its largest. */
     @Test
     void aServerStartsWithASmallHeapUnlessTheUserSizesIt() throws Exception {

@@ -55,6 +55,11 @@ public final class ServeCommand implements Callable<Integer> {
     /** The JVM's own memory. With the heap, it has to fit into the five eighths that store and requests leave. */
     private static final long JVM_BYTES = 64 << 20;
 
+    /** The JVM's own memory in a busy node with shards: classes, compiled code, the compiler, and stacks. */
+    private static final long JVM_BYTES_MAX = 128 << 20;
+
+    private static final long LEAST_STORE_BYTES = 16 << 20;
+
     /** A server under load was measured to stay within this budget if its writes are small, but not within 128 MiB. */
     private static final long LEAST_MEMORY_BYTES = 192 << 20;
 
@@ -601,7 +606,18 @@ public final class ServeCommand implements Callable<Integer> {
                             : "."));
         }
         builder.requestMemoryBytes(Math.max(bytes / 8, largest));
-        return store.withMemory(bytes / 4);
+        return storeOf(bytes, store);
+    }
+
+    /**
+     * Gives the store a quarter of the memory. The JVM's own memory does not shrink with a small budget, so the cache
+     * and the memtables then get three quarters of what it leaves. The rest of that is for filters.
+     */
+    static StoreOptions storeOf(long memoryBytes, StoreOptions store) {
+        long shareBytes = memoryBytes / 4;
+        long leftBytes = Math.max(LEAST_STORE_BYTES, (memoryBytes / 8 * 5 - JVM_BYTES_MAX) / 4 * 3);
+        return store.withMemory(Math.min(shareBytes, leftBytes))
+                .withMaxPendingBytes(store.withMemory(shareBytes).maxPendingBytes());
     }
 
     private static int bytes(String option, long size, long max) {

@@ -23,6 +23,16 @@ class DefaultMemoryTest {
         assertThat(memory.heapBytes(StoreOptions.defaults())).isNull();
     }
 
+    @ParameterizedTest
+    @CsvSource({"64, 8, 2, 2", "192, 8, 2, 6", "256, 12, 3, 8", "448, 56, 14, 14", "512, 64, 16, 16"})
+    void theStoreOfASmallBudgetLeavesRoomForTheJvm(long budget, long cache, long memtable, long pending) {
+        StoreOptions store = ServeCommand.storeOf(budget * MIB, StoreOptions.defaults());
+
+        assertThat(store.cacheBytes()).isEqualTo(cache * MIB);
+        assertThat(store.memtableBytes()).isEqualTo(memtable * MIB);
+        assertThat(store.maxPendingBytes()).isEqualTo(pending * MIB);
+    }
+
     private static long cacheMebibytes(DefaultMemory memory) {
         return memory.store(StoreOptions.defaults()).cacheBytes() / MIB;
     }
