@@ -15,7 +15,7 @@ public final class LauncherOptions {
     private static final String SCRIPT = """
             source ../packaging/varve
             class_path() { classpath= boot=(); }
-            exec() { printf '%s\\n' "${@:2}"; env | grep '^MALLOC_'; }
+            exec() { printf '%s\\n' "${@:2}"; }
             dist=/dev/null jdk=$1
             launch "${@:2}"
             """;
@@ -24,20 +24,6 @@ public final class LauncherOptions {
 
     /** Returns the options for these arguments of {@code varve}. They include the size of the heap. */
     public static List<String> of(List<String> arguments) {
-        List<String> words = printed(arguments);
-        return words.subList(0, words.indexOf("-cp"));
-    }
-
-    /** Returns the program's command with these options, and with the launcher's settings for glibc. */
-    public static List<String> command(List<String> arguments) {
-        List<String> words = printed(arguments);
-        List<String> command = new ArrayList<>(List.of("env"));
-        words.stream().filter(word -> word.startsWith("MALLOC_")).forEach(command::add);
-        command.addAll(Program.command(words.subList(0, words.indexOf("-cp")), arguments));
-        return command;
-    }
-
-    private static List<String> printed(List<String> arguments) {
         List<String> command = new ArrayList<>(List.of("bash", "-c", SCRIPT, "bash", System.getProperty("java.home")));
         command.addAll(arguments);
         try {
@@ -46,7 +32,7 @@ public final class LauncherOptions {
                     .lines()
                     .toList();
             assertThat(words).as("the launcher's command").contains("-cp");
-            return words;
+            return words.subList(0, words.indexOf("-cp"));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

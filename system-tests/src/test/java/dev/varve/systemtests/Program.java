@@ -80,7 +80,7 @@ public final class Program {
     }
 
     /** Returns the command line of the {@linkplain #launcher() launcher}, which becomes the JVM. */
-    static List<String> launcher(List<String> arguments) {
+    public static List<String> launcher(List<String> arguments) {
         List<String> command = new ArrayList<>(List.of(launcher()));
         command.addAll(arguments);
         return command;

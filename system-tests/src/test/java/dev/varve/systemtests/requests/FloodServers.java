@@ -1,10 +1,11 @@
 package dev.varve.systemtests.requests;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.systemtests.ClusterProcesses;
 import dev.varve.systemtests.ControlGroup;
-import dev.varve.systemtests.LauncherOptions;
+import dev.varve.systemtests.Program;
 import dev.varve.systemtests.ServerProcess;
 import dev.varve.systemtests.requests.Wire.Answer;
 import dev.varve.testkit.network.FreePort;
@@ -16,19 +17,30 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Random;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One server, or three nodes with shards, as the launcher starts them. Each process has a control group of the size of
- * its {@code --memory}. The users are "root", "greedy" and "modest".
+ * One server, or three nodes with shards, of the program as users install it. Its launcher and its AOT cache
+ * decide how much memory the JVM takes for itself. Each process has a control group of the size of its
+ * {@code --memory}. The users are "root", "greedy" and "modest".
  */
 final class FloodServers implements AutoCloseable {
 
     private static final Pattern OVERFLOW = Pattern.compile("OutOf\\w*Memory|unexpected error");
+
+    /** The cache has at most a little more than this part of the memory. */
+    private static final int CACHE_PARTS = 8;
+
+    private static final int BATCH_KEYS = 1000;
+
+    /** The tables hold such a value themselves. */
+    private static final int SMALL_VALUE_BYTES = 250;
 
     /** @param peakBytes the highest sample of anonymous memory since it was last reported */
     private record Node(ControlGroup group, int redisPort, AtomicLong peakBytes) {}
@@ -69,12 +81,45 @@ final class FloodServers implements AutoCloseable {
             unrest = new ShardUnrest(this, cluster);
             unrest.start();
         }
+        fillCaches();
+    }
+
+    /** A node that has been in use has a full cache. Its memory stays when the keys are deleted. */
+    private void fillCaches() {
+        int batches = (mebibytes << 20) / CACHE_PARTS / (BATCH_KEYS * SMALL_VALUE_BYTES);
+        Random random = new Random(1);
+        byte[] value = new byte[SMALL_VALUE_BYTES];
+        FloodClient writer = new FloodClient(this, "root", 0);
+        for (int batch = 0; batch < batches; batch++) {
+            List<String> command = new ArrayList<>(List.of("MSET"));
+            for (String key : smallKeys(batch)) {
+                random.nextBytes(value);
+                command.addAll(List.of(key, new String(value, ISO_8859_1)));
+            }
+            assertThat(writer.call(command).isError()).as("MSET fails").isFalse();
+        }
+        for (int node = 0; node < count(); node++) {
+            for (int batch = 0; batch < batches; batch++) {
+                List<String> command = new ArrayList<>(List.of("MGET"));
+                command.addAll(smallKeys(batch));
+                assertThat(new FloodClient(this, "root", node).call(command).isError())
+                        .as("MGET fails")
+                        .isFalse();
+            }
+        }
+        asRoot("DELETE /v1/keys?all=true&prefix=cached/", "");
+    }
+
+    private static List<String> smallKeys(int batch) {
+        return IntStream.range(0, BATCH_KEYS)
+                .mapToObj(i -> "cached/" + batch + "/" + i)
+                .toList();
     }
 
     private List<String> command(Node node, List<String> line) {
         Stream<String> own = Stream.of("--memory=" + mebibytes + "MiB", "--resp=127.0.0.1:" + node.redisPort);
         return node.group.inside(
-                LauncherOptions.command(Stream.concat(line.stream(), own).toList()));
+                Program.launcher(Stream.concat(line.stream(), own).toList()));
     }
 
     private void addUser(String name, String rights) {
