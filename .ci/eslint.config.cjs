@@ -1,17 +1,18 @@
-// The rules that ESLint recommends. The console runs in a browser, and all other scripts under Node.js. The tests of the
-// console also have functions that they send to the browser.
+// The rules that ESLint recommends. The console and the site run in a browser, and all other scripts under Node.js. The
+// tests of the console also have functions that they send to the browser.
 const js = require('@eslint/js');
 const stylistic = require('@stylistic/eslint-plugin-js');
 const globals = require('globals');
 
 const CONSOLE = 'console/src/**/*.js';
+const SITE = 'packaging/site/*.js';
 const CONSOLE_TESTS = 'system-tests/console/**/*.js';
 
 module.exports = [
   js.configs.recommended,
-  { ignores: [CONSOLE], languageOptions: { globals: globals.node } },
+  { ignores: [CONSOLE, SITE], languageOptions: { globals: globals.node } },
   {
-    files: [CONSOLE, CONSOLE_TESTS],
+    files: [CONSOLE, CONSOLE_TESTS, SITE],
     languageOptions: { globals: globals.browser },
     plugins: { stylistic },
     rules: { 'stylistic/max-len': ['error', { code: 120 }], eqeqeq: ['error', 'smart'], 'prefer-const': 'error' },

@@ -3,6 +3,7 @@
 #   docker build -t varve -f packaging/Dockerfile packaging/target/quick/varve-VERSION
 ARG BASE=debian:12-slim
 FROM ${BASE}
+# The manual comes with it, in /opt/varve/docs.
 COPY . /opt/varve
 ENV PATH=/opt/varve/bin:$PATH
 # The cache makes starts faster, and fits only the place where it was made.

@@ -231,6 +231,8 @@ public final class Main implements Callable<Integer> {
         commands.forEach((name, command) -> root.addSubcommand(name, command.apply(console)));
         addHelp(root);
         root.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, Main::commandList);
+        root.getHelpSectionMap()
+                .put(UsageMessageSpec.SECTION_KEY_FOOTER, help -> help.footer() + ManualLocation.describe());
         return root.setCaseInsensitiveEnumValuesAllowed(true)
                 .setExpandAtFiles(false) // Keys and values may begin with '@'.
                 .registerConverter(Duration.class, new Durations())

@@ -126,14 +126,14 @@ abstract sealed class BalancerCommand implements Callable<Integer> {
                 paramLabel = "SIZE",
                 converter = Sizes.class,
                 description =
-                        "Split a shard whose keys and values exceed this size, or an eighth of the smallest disk. At first 16GiB.")
+                        "Split a shard whose keys and values exceed this size, or an eighth of the smallest disk. Initially 16GiB.")
         private @Nullable Long maxShardBytes;
 
         @Option(
                 names = "--replace-after",
                 paramLabel = "TIME",
                 converter = Durations.class,
-                description = "Replace the replicas of a node that is silent for so long. At first 10m.")
+                description = "Replace the replicas of a node that has been unreachable for this time. Initially 10m.")
         private @Nullable Duration replaceAfter;
 
         @Option(
@@ -141,7 +141,8 @@ abstract sealed class BalancerCommand implements Callable<Integer> {
                 paramLabel = "TIME",
                 converter = Durations.class,
                 description =
-                        "Leave a replica or a leader in place for so long after it has moved. Small, idle shards are merged after three times as long. At first 10m.")
+                        "How long a replica or a leader stays in place after a move. Small, idle shards are merged"
+                                + " after three times this duration. Initially 10m.")
         private @Nullable Duration rest;
 
         @Option(names = "--yes", description = "Do not ask before a size limit that causes many splits.")

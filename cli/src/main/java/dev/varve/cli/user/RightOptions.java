@@ -15,19 +15,20 @@ final class RightOptions {
     @Option(
             names = "--read",
             paramLabel = "PREFIX",
-            description = "Read the keys that begin with PREFIX; \"\" means all keys. May be repeated.")
+            description = "The right to read the keys that begin with PREFIX; \"\" means all keys. May be repeated.")
     private List<String> read = List.of();
 
     @Option(
             names = "--write",
             paramLabel = "PREFIX",
-            description = "Read and write the keys that begin with PREFIX; \"\" means all keys. May be repeated.")
+            description =
+                    "The right to read and write the keys that begin with PREFIX; \"\" means all keys. May be repeated.")
     private List<String> write = List.of();
 
-    @Option(names = "--monitor", description = "See metrics and the state of the cluster.")
+    @Option(names = "--monitor", description = "The right to see metrics and the state of the cluster.")
     private boolean monitor;
 
-    @Option(names = "--admin", description = "Do everything.")
+    @Option(names = "--admin", description = "The right to do everything.")
     private boolean admin;
 
     /** Checks the prefixes of rights that are to be given. */

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -32,6 +33,8 @@ class RoutesReferenceTest {
     /** The parameters that many routes have. The page describes them once. */
     private static final List<String> COMMON =
             List.of("timeout", "consistency", "minRevision", "durability", "idempotencyKey");
+
+    private static final Pattern VARIABLE = Pattern.compile("\\{(\\w+)}");
 
     private static final String PARAMETERS = "\n| parameter | meaning |\n| --- | --- |\n";
 
@@ -122,7 +125,8 @@ class RoutesReferenceTest {
             undescribed.add(name);
         }
         return Markdown.row(
-                "`" + name + "`" + (place.equals("query") ? "" : " (" + place + ")"),
+                "`" + (place.equals("path") ? name.toUpperCase(Locale.ROOT) : name) + "`"
+                        + (place.equals("query") ? "" : " (" + place + ")"),
                 (place.equals("query") && text(parameter, "required").equals("true") ? "**Required.** " : "")
                         + Markdown.escape(text(parameter, "description"))
                         + (values.matches("`.*`") && !values.equals("`*`") ? " Values: " + values + "." : "")
@@ -214,7 +218,10 @@ class RoutesReferenceTest {
         StringBuilder routes = new StringBuilder("\n## Routes\n");
         map(api, "paths")
                 .forEach((path, methods) -> ((Map<?, ?>) methods).forEach((method, operation) -> {
-                    String route = method.toString().toUpperCase(Locale.ROOT) + " " + path;
+                    // mdBook takes braces at the end of a heading for its attributes.
+                    String route = method.toString().toUpperCase(Locale.ROOT) + " "
+                            + VARIABLE.matcher(path.toString())
+                                    .replaceAll(name -> name.group(1).toUpperCase(Locale.ROOT));
                     page.append(Markdown.row(
                             "[`%s`](#%s)".formatted(route, Markdown.anchor(route)),
                             Markdown.escape(text(operation, "summary"))));

@@ -28,15 +28,16 @@ class RedisReferenceTest {
             Look a command up here to see whether Varve has it. The table has the commands of Redis 7.4, and newer
             ones of Redis 8 and Valkey. [Redis clients](redis.md) explains how to connect, and
             [`varve import --check`](import.md#check) tells you which commands your programs send.
+            A name with `*` stands for all commands of a module, such as `JSON.SET`, `FT.SEARCH`, `BF.ADD` or `TS.ADD`.
 
             - **Works** is *yes* if the command has the replies and errors of Redis, apart from the linked
               differences. It is *partly* if subcommands are missing. With *no*, the reply is `ERR unknown command`.
-            - **Level** is the [level](../operations/upgrade.md#levels) that the cluster needs before the command can
+            - **Needs** is the [level](../operations/upgrade.md#levels) that the cluster must have before the command can
               write. It matters only during an upgrade, or with `--max-level`: a new cluster has the highest level. A
               command without a level works at every level, unless it is part of a transaction that writes. Writes to a
               database other than 0 need at least level 5.
 
-            | command | works | level | notes and differences |
+            | command | works | needs | notes and differences |
             | --- | --- | --- | --- |
             """;
 
@@ -140,9 +141,10 @@ class RedisReferenceTest {
 
     private static String level(String name) {
         RedisCommand command = RedisCommands.find(name.getBytes(US_ASCII));
-        return command != null && command.has(RedisCommand.Flag.WRITE)
-                ? Integer.toString(command.level())
-                : Objects.toString(LEVELS.get(name), "");
+        int level = command != null && command.has(RedisCommand.Flag.WRITE)
+                ? command.level()
+                : LEVELS.getOrDefault(name, 0);
+        return level == 0 ? "" : "level " + level;
     }
 
     private static String section(RespCommand command) {
