@@ -289,11 +289,11 @@ final class Run {
             }
             results.add(result);
             resultBytes += result.value() == null ? 0 : result.value().length;
-            prior.check("return", resultBytes - prior.longStringBytes);
+            prior.checkTaken("return", resultBytes - prior.longStringBytes);
         }
         long overhead = Math.max(0, (long) RESULT_BYTES * results.size() - RESULTS_MARGIN_BYTES);
         state.limits().checkBatch("return", overhead); // A node of 0.3.0 takes no larger message.
-        prior.check("return", resultBytes + overhead - prior.longStringBytes);
+        prior.checkTaken("return", resultBytes + overhead - prior.longStringBytes);
         if (resultBytes > state.limits().writeBytesMax()) {
             view.hold(prior.isLarge() ? RESULT_COPIES * resultBytes : resultBytes);
         }

@@ -26,6 +26,9 @@ abstract class RunMemory extends RunBudget {
     /** A row may exceed the limit for a value by its own fields, such as a deadline. */
     private static final int ROW_MARGIN_BYTES = 1 << 10;
 
+    /** What a command reads or returns may exceed its limit by this part. A reply has a key beside the value. */
+    private static final int MARGIN_DIVISOR = 64;
+
     private final ValueMemory memory;
 
     /** The size of the values that the run keeps. */
@@ -93,11 +96,27 @@ abstract class RunMemory extends RunBudget {
         }
     }
 
+    /** Like {@link #check}, for what a command reads or returns. Whatever could be stored can be taken out again. */
+    void checkTaken(String verb, long bytes) {
+        if (bytes > state.limits().writeBytesMax() && !grows() && bytes > withMargin()) {
+            check(verb, bytes);
+        }
+    }
+
+    /**
+     * Returns the size of the largest usual value with all that surrounds it in a row or a reply. A pipeline needs no
+     * margin, since it is repeated command by command.
+     */
+    private long withMargin() {
+        long bytes = state.limits().writeBytesMax();
+        return command.command.has(EncodedOperation::isInPipeline) ? bytes : bytes + bytes / MARGIN_DIVISOR;
+    }
+
     /** Counts bytes that the run reads and keeps. */
     void countRead(long bytes) {
         readBytes += bytes;
         paddingBytes += Allocator.sizeOf(bytes) - bytes;
-        check("read", readBytes - longStringBytes);
+        checkTaken("read", readBytes - longStringBytes);
         spend(0, bytes);
         hold(readBytes);
     }
@@ -126,7 +145,7 @@ abstract class RunMemory extends RunBudget {
     void checkKept(long keptBytes) {
         long bytes = keptBytes - 2 * longStringBytes;
         ValueLimits limits = state.limits();
-        if (bytes > 2L * limits.writeBytesMax() && !grows()) {
+        if (bytes > 2L * limits.writeBytesMax() && !grows() && bytes > 2 * withMargin()) {
             if (bytes > 2L * limits.usedBytesMax()) {
                 throw new StoreException(
                         StoreException.Kind.TOO_LARGE,

@@ -3,6 +3,7 @@ package dev.varve.commands;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Expiry;
 import dev.varve.commands.operations.KeyView;
 import dev.varve.commands.operations.Operation;
@@ -159,6 +160,38 @@ class LargeValuesTest {
         assertThat(finish(onAllKeys(i -> new Operation.WriteAt(key(KEYS + i), 4000, one))).failure)
                 .hasMessageContaining("would store");
         assertThat(log.revision()).isEqualTo(revision);
+    }
+
+    /** Returns the value of a key with so many further bytes, as the reply of a pop has its key. */
+    private static Operation framing(byte[] key, int frameBytes) {
+        return new EncodedOperation() {
+            @Override
+            public List<byte[]> keys() {
+                return List.of(key);
+            }
+
+            @Override
+            public Result apply(KeyView view) {
+                int length = Objects.requireNonNull(view.get(key)).length() + frameBytes;
+                view.hold(length);
+                view.delete(key);
+                return new Result(null, 0, new byte[length]);
+            }
+
+            @Override
+            public byte[] encode() {
+                throw new UnsupportedOperationException();
+            }
+        };
+    }
+
+    @Test
+    void aValueOfTheLargestSizeFitsIntoAReplyWithItsKey() {
+        log.limits = new ValueLimits(10_000, 10_000);
+        log.preload(key(0), new byte[10_000]);
+
+        assertThat(finish(List.of(framing(key(0), 1000))).failure).hasMessageContaining("would return");
+        assertThat(finish(List.of(framing(key(0), 100))).failure).isNull();
     }
 
     /** Notes the array in which the view holds a key. */
