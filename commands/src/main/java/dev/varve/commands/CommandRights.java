@@ -119,7 +119,7 @@ public final class CommandRights {
 
     /** Returns a key for a message. */
     public static String shown(byte[] key) {
-        String text = new String(key, StandardCharsets.UTF_8);
+        String text = new String(key, 0, Math.min(key.length, 4 * SHOWN_CHARACTERS_MAX + 4), StandardCharsets.UTF_8);
         return text.length() <= SHOWN_CHARACTERS_MAX ? text : text.substring(0, SHOWN_CHARACTERS_MAX) + "...";
     }
 }

@@ -18,6 +18,9 @@ public sealed class Arguments permits Call {
     /** The longest name, password or setting that the server keeps. */
     public static final int KEPT_BYTES_MAX = 1 << 10;
 
+    /** No word, name or number is longer. */
+    private static final int TEXT_BYTES_MAX = 64 << 10;
+
     private final byte[][] all;
     private final Database database;
 
@@ -54,9 +57,20 @@ public sealed class Arguments permits Call {
         return all[index];
     }
 
-    /** Returns the bytes as characters, without decoding them. */
+    /**
+     * Returns a word, a name or a number as characters, without decoding them. A longer argument is not copied whole,
+     * since no account has memory for that. Its text ends in dots, so it is no valid number either.
+     */
     public String text(int index) {
-        return new String(all[index], StandardCharsets.ISO_8859_1);
+        byte[] argument = all[index];
+        return argument.length <= TEXT_BYTES_MAX
+                ? new String(argument, StandardCharsets.ISO_8859_1)
+                : new String(argument, 0, TEXT_BYTES_MAX, StandardCharsets.ISO_8859_1) + "...";
+    }
+
+    /** Returns a part of an argument that should be a number or an id. One that is too long for that stays too long. */
+    static byte[] numberIn(byte[] argument, int from, int to) {
+        return Arrays.copyOfRange(argument, from, Math.min(to, from + KEPT_BYTES_MAX));
     }
 
     /** Returns the beginning of an argument as text, as Redis shows it in errors: up to a zero byte. */

@@ -6,7 +6,6 @@ import static dev.varve.redis.RedisCommand.Flag.FAST;
 import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.storage.format.ClusterLevel;
-import java.util.Arrays;
 
 /** The commands on the bits of a string. Bit 0 is the highest bit of the first byte. */
 final class BitCommands {
@@ -65,7 +64,7 @@ final class BitCommands {
      */
     static long offset(byte[] text, int width) {
         boolean counted = width > 0 && text.length > 0 && text[0] == '#';
-        Long number = Numbers.parse(counted ? Arrays.copyOfRange(text, 1, text.length) : text);
+        Long number = Numbers.parse(counted ? Arguments.numberIn(text, 1, text.length) : text);
         int unit = counted ? width : 1;
         if (number == null || number < 0 || number > (OFFSET_LIMIT - 1) / unit) {
             throw new CommandException("ERR bit offset is not an integer or out of range");

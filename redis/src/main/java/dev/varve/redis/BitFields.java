@@ -3,7 +3,6 @@ package dev.varve.redis;
 import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.Numbers;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -163,7 +162,7 @@ final class BitFields {
     private static Field field(byte[] type, byte[] offset) {
         boolean signed = type.length > 0 && type[0] == 'i';
         boolean unsigned = type.length > 0 && type[0] == 'u';
-        Long width = signed || unsigned ? Numbers.parse(Arrays.copyOfRange(type, 1, type.length)) : null;
+        Long width = signed || unsigned ? Numbers.parse(Arguments.numberIn(type, 1, type.length)) : null;
         if (width == null || width < 1 || width > (signed ? Long.SIZE : Long.SIZE - 1)) {
             throw new CommandException("ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not"
                     + " supported but i64 is.");

@@ -1,6 +1,7 @@
 package dev.varve.redis;
 
 import dev.varve.commands.operations.KeyView;
+import dev.varve.storage.memory.Allocator;
 import java.util.Comparator;
 import java.util.List;
 import java.util.function.ToIntFunction;
@@ -42,5 +43,13 @@ final class Costs {
             pass(view, Math.min(bytes.applyAsInt(one), bytes.applyAsInt(other)));
             return order.compare(one, other);
         });
+    }
+
+    /** Charges a large copy of an argument, which is dropped soon. A run keeps the most that it has ever held. */
+    static void beforeCopy(KeyView view, long bytes) {
+        if (bytes >= Allocator.LARGE_BYTES) {
+            view.hold(bytes);
+            view.hold(-bytes);
+        }
     }
 }

@@ -47,6 +47,7 @@ final class SortPattern {
         if (!hasStar()) {
             return pattern.length == 1 && pattern[0] == '#' ? element : null;
         }
+        Costs.beforeCopy(view, (long) pattern.length + element.length);
         byte[] name = ByteBuffer.allocate(arrow - 1 + element.length)
                 .put(pattern, 0, star)
                 .put(element)

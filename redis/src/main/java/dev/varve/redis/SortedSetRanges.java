@@ -129,8 +129,8 @@ final class SortedSetRanges {
                     : visitor -> set.visit(query.from(), ranks.first(set.size()), ranks.count(set.size()), visitor);
         }
         Range range = query.from() == FIRST
-                ? range(query.by(), call.bytes(key + 1), call.bytes(key + 2))
-                : range(query.by(), call.bytes(key + 2), call.bytes(key + 1));
+                ? range(call, query.by(), call.bytes(key + 1), call.bytes(key + 2))
+                : range(call, query.by(), call.bytes(key + 2), call.bytes(key + 1));
         SortedSet set = SortedSetCommands.set(call, key);
         long countMax = query.limit() < 0 ? Long.MAX_VALUE : query.limit();
         return set == null || query.offset() < 0
@@ -139,7 +139,7 @@ final class SortedSetRanges {
     }
 
     private static void count(Call call, ReplyWriter out, By by) {
-        Range range = range(by, call.bytes(2), call.bytes(3));
+        Range range = range(call, by, call.bytes(2), call.bytes(3));
         SortedSet set = SortedSetCommands.set(call, 1);
         out.integer(set == null ? 0 : set.count(range));
     }
@@ -157,7 +157,7 @@ final class SortedSetRanges {
     }
 
     private static void remove(Call call, ReplyWriter out, By by) {
-        Range range = range(by, call.bytes(2), call.bytes(3));
+        Range range = range(call, by, call.bytes(2), call.bytes(3));
         SortedSet set = SortedSetCommands.set(call, 1);
         long count;
         if (set != null && set.isCoveredBy(range)) {
@@ -169,7 +169,8 @@ final class SortedSetRanges {
         out.integer(call.emitIfAny(by == By.SCORE ? KeyEvent.ZREMRANGEBYSCORE : KeyEvent.ZREMRANGEBYLEX, count));
     }
 
-    private static Range range(By by, byte[] min, byte[] max) {
+    private static Range range(Call call, By by, byte[] min, byte[] max) {
+        Costs.beforeCopy(call.view(), by == By.SCORE ? 0 : (long) min.length + max.length);
         return by == By.SCORE
                 ? new Range.Scores(score(min), excludes(min), score(max), excludes(max))
                 : new Range.Lexical(border(min, FIRST), border(max, LAST));

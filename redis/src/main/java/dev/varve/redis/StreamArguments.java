@@ -9,7 +9,6 @@ import dev.varve.redis.streams.GroupConsumer;
 import dev.varve.redis.streams.Stream;
 import dev.varve.redis.streams.StreamId;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -102,7 +101,7 @@ final class StreamArguments {
     }
 
     private static @Nullable StreamId excluded(byte[] text, long missingSequence) {
-        return text.length > 1 && text[0] == '(' ? id(Arrays.copyOfRange(text, 1, text.length), missingSequence) : null;
+        return text.length > 1 && text[0] == '(' ? id(Arguments.numberIn(text, 1, text.length), missingSequence) : null;
     }
 
     /** Returns a whole number, or refuses the command with this error. */

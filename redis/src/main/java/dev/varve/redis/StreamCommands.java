@@ -12,7 +12,6 @@ import dev.varve.redis.streams.Stream;
 import dev.varve.redis.streams.StreamId;
 import dev.varve.storage.format.ClusterLevel;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -114,7 +113,7 @@ final class StreamCommands {
         if (dash < 0 || text[dash] != '-' || text[dash + 1] != '*') {
             return null;
         }
-        byte[] millis = Arrays.copyOf(text, dash);
+        byte[] millis = Arguments.numberIn(text, 0, dash);
         StreamId first = StreamId.parse(millis, 0);
         // A text with a sequence number of its own would give the same id both times.
         return Objects.equals(first, StreamId.parse(millis, 1)) ? null : first;

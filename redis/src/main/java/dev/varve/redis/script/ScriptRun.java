@@ -21,6 +21,7 @@ import dev.varve.redis.RedisCommand.Flag;
 import dev.varve.redis.RedisCommands;
 import dev.varve.redis.ReplyWriter;
 import dev.varve.storage.StoreException;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -87,7 +88,7 @@ final class ScriptRun {
         meter.keep(table);
         for (int i = from; i < to; i++) {
             meter.allocateString(arguments.bytes(i).length);
-            table.put(i - from + 1, arguments.text(i));
+            table.put(i - from + 1, new String(arguments.bytes(i), StandardCharsets.ISO_8859_1));
         }
         return table;
     }

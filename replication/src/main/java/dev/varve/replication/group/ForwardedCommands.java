@@ -11,6 +11,7 @@ import dev.varve.replication.messages.CommandCodec;
 import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.replication.transport.CallHandler;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.memory.Allocator;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
@@ -181,6 +182,9 @@ public final class ForwardedCommands {
     /** Handles the message {@link dev.varve.replication.messages.MessageIds#FORWARD}. */
     public void asked(String from, byte[] body, CallHandler.Reply reply) {
         CommandCodec.Forwarded forwarded = CommandCodec.decode(body, decoder);
+        if (body.length >= Allocator.LARGE_BYTES && Overtaking.hasScript(forwarded.command())) {
+            reply.holdCopy(); // Lua copies the arguments, and leaves that memory to the request.
+        }
         if (body.length > ForwardingTurns.FREE_BYTES) {
             largeArrivals.accept(from);
         }

@@ -136,7 +136,7 @@ final class MergePages implements MergeHost {
                 .start(() -> {
                     PageReply answer = ask(request);
                     if (answer instanceof PageReply.Page page) {
-                        reserve(memory, page.changes().frames().length);
+                        reserveForReceived(memory, page.changes().frames().length);
                     }
                     return answer;
                 })
@@ -152,6 +152,16 @@ final class MergePages implements MergeHost {
                         timers.schedule(memory::close, PAGE_MILLIS);
                     }
                 });
+    }
+
+    /** The page counts as a message of another node while it waits. A merge has only one. */
+    private void reserveForReceived(Account memory, int pageBytes) {
+        try (Account received = allocator.open(Purpose.PEER)) {
+            if (pageBytes > FREE_BYTES) {
+                received.adopt(Allocator.sizeOf(pageBytes));
+                reserve(memory, pageBytes);
+            }
+        }
     }
 
     private PageReply ask(PageRequest request) {

@@ -24,6 +24,9 @@ public interface CallHandler {
             answer(body.bytes());
         }
 
+        /** Holds the memory for a second copy of a large request until the answer. Called while it is handled. */
+        default void holdCopy() {}
+
         /** Ends the call without an answer. The caller takes its outcome as unknown. */
         void fail(String why);
     }

@@ -325,6 +325,12 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         }
 
         @Override
+        public void holdCopy() {
+            call.copies = 2;
+            call.decoded();
+        }
+
+        @Override
         public void fail(String why) {
             call.fail(why);
         }
@@ -367,6 +373,9 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
         /** Null for a small request. A call of our own keeps it until the answer, for the decoded request. */
         private final @Nullable Account memory;
 
+        /** The copies that remain when the request is decoded. Confined to the thread of its handler. */
+        private int copies = 1;
+
         /** Also true if the call has failed before its turn, because its transport was closed. */
         private final AtomicBoolean given = new AtomicBoolean();
 
@@ -386,10 +395,10 @@ final class ServerConnection extends SimpleChannelInboundHandler<Frame> implemen
             this.shard = shard;
         }
 
-        /** Keeps the memory of one copy, since the handler has dropped the message. */
+        /** Keeps the memory of the decoded request. A second copy takes the place of the message, which is dropped. */
         void decoded() {
             if (memory != null) {
-                memory.release(Math.max(0, memory.heldBytes() - Allocator.sizeOf(requestBytes)));
+                memory.settle(copies * Allocator.sizeOf(requestBytes));
             }
         }
 

@@ -360,6 +360,29 @@ class LargeFramesTest {
         }
     }
 
+    @Test
+    void aHandlerCanKeepTheMemoryOfASecondCopy() throws Exception {
+        try (Peers peers = new Peers()) {
+            RaftTransport caller = peers.start("a");
+            peers.allocator = allocator;
+            CompletableFuture<CallHandler.Reply> kept = new CompletableFuture<>();
+            RaftTransport callee = peers.start("b");
+            callee.handle(OWN, (_, _, reply) -> {
+                reply.holdCopy();
+                kept.complete(reply);
+            });
+            CompletableFuture<Long> held = new CompletableFuture<>();
+            callee.handle(OWN + 1, (_, _, _) -> held.complete(allocator.usedBytes(Purpose.PEER)));
+            CompletableFuture<Object> answer = call(caller, OWN);
+            caller.call("b", OWN + 1, new byte[1], 60_000, new CallFuture());
+
+            assertThat(held.get()).isEqualTo(2 << 20);
+            kept.get().answer(new byte[1]);
+            var _ = answer.get();
+            assertThat(allocator.usedBytes(Purpose.PEER)).isZero();
+        }
+    }
+
     /** The result is the answer, or the reason why the peer was busy. */
     private static CompletableFuture<Object> call(RaftTransport caller, int message) {
         CompletableFuture<Object> result = new CompletableFuture<>();

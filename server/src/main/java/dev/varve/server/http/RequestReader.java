@@ -9,6 +9,7 @@ import dev.varve.server.net.MemoryShare;
 import dev.varve.server.net.Refusals;
 import dev.varve.server.net.RequestMemory;
 import dev.varve.service.ServiceException;
+import dev.varve.storage.memory.Allocator;
 import io.netty.buffer.Unpooled;
 import io.netty.handler.codec.http.HttpContent;
 import io.netty.handler.codec.http.HttpHeaderNames;
@@ -358,7 +359,7 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
         int nextBytes = piece.content().readableBytes();
         PutUpload put = PutUpload.of(connection, current, begun.receivedBytes() + nextBytes, false);
         if (put == null) {
-            long needed = memoryBytes(current.body(), begun.grownBytes(nextBytes));
+            long needed = growingBytes(current.body(), begun.grownBytes(nextBytes));
             if (needed <= leaseBytes() || growLease(needed)) {
                 return true;
             } else if (!RequestMemory.isLarge(leaseBytes())) {
@@ -375,6 +376,12 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
         body = null;
         put.add(begun.received(), false);
         return true;
+    }
+
+    /** A large array exists twice while it grows, and while it is trimmed at the end. JSON has the memory for that. */
+    private long growingBytes(BodyRule rule, long arrayBytes) {
+        int copies = rule == BodyRule.VALUE && arrayBytes >= Allocator.LARGE_BYTES ? 2 : 1;
+        return copies * memoryBytes(rule, arrayBytes);
     }
 
     private void resumePaused() {

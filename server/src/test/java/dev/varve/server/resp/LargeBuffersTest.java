@@ -3,13 +3,20 @@ package dev.varve.server.resp;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.Accounts;
+import dev.varve.server.ClusterSettings;
+import dev.varve.server.ServerOptions;
+import dev.varve.server.VarveServer;
+import dev.varve.storage.StoreOptions;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.memory.Purpose;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -23,7 +30,7 @@ class LargeBuffersTest extends WaitingFixture {
 
     private static void sendWith(RedisSocket client, String line, String value) throws IOException {
         client.send(Stream.of(line.split(" "))
-                .map(word -> word.equals("VALUE") ? value : word)
+                .map(word -> word.replace("VALUE", value))
                 .toList());
     }
 
@@ -44,6 +51,7 @@ class LargeBuffersTest extends WaitingFixture {
             HSET k f VALUE     | HGET k f                                  | VALUE
             HSET k f VALUE     | HGETALL k                                 | *2 f VALUE
             RPUSH k VALUE      | LINDEX k 0                                | VALUE
+            ZADD k 1 a         | ZLEXCOUNT k - [VALUE                      | :0
             RPUSH k VALUE      | LPOS k VALUE                              | :0
             RPUSH k VALUE      | LPOP k                                    | VALUE
             RPUSH k VALUE      | BLPOP k 0                                 | *2 k VALUE
@@ -89,6 +97,45 @@ class LargeBuffersTest extends WaitingFixture {
 
         for (String reply : List.of("short", "*5 short VALUE $-1 VALUE short", "short", "VALUE", "+PONG")) {
             assertThat(next(other).replace(VALUE, "VALUE")).isEqualTo(reply);
+        }
+    }
+
+    /** A reply has more than the element: its length, and perhaps its key, its score or its id. */
+    @Test
+    void theLargestElementThatCanBeAddedCanBeTakenOut(@TempDir Path directory) throws IOException {
+        int limit = 256 << 10;
+        ServerOptions options = ServerOptions.builder(directory)
+                .http("127.0.0.1", 0)
+                .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                .store(StoreOptions.defaults().withMaxValueBytes(limit).withMaxBatchBytes(limit))
+                .build();
+        try (VarveServer small = VarveServer.start(options);
+                RedisSocket client = new RedisSocket(
+                        Objects.requireNonNull(small.respAddress()).getPort())) {
+            other = client;
+            for (String row : """
+                    RPUSH k VALUE      | LPOP k                           | VALUE
+                    RPUSH k VALUE      | RPOP k 2                         | *1 VALUE
+                    RPUSH k VALUE      | BLPOP k 0                        | *2 k VALUE
+                    RPUSH k VALUE      | LMPOP 1 k LEFT                   | *2 k *1 VALUE
+                    RPUSH k VALUE      | LMOVE k l LEFT LEFT              | VALUE
+                    SADD k VALUE       | SPOP k                           | VALUE
+                    ZADD k 1 VALUE     | BZPOPMIN k 0                     | *3 k VALUE 1
+                    HSET k f VALUE     | HGETDEL k FIELDS 1 f             | *1 VALUE
+                    SET k VALUE        | GETSET k new                     | VALUE
+                    XADD s 1-1 f VALUE | XREADGROUP GROUP g c STREAMS s > | *1 *2 s *1 *2 1-1 *2 f VALUE
+                    """.lines().toList()) {
+                String[] parts = row.split(" *\\| ", -1);
+                client.call("FLUSHALL");
+                client.call("XGROUP", "CREATE", "s", "g", "0", "MKSTREAM");
+                String value = "v".repeat(limit);
+                while (callWith(parts[0], value).startsWith("-")) {
+                    value = value.substring(8);
+                    assertThat(value.length()).as(row).isGreaterThan(limit - 256);
+                }
+
+                assertThat(callWith(parts[1], value)).as(row).isEqualTo(parts[2]);
+            }
         }
     }
 

@@ -66,7 +66,7 @@ public final class KeyValueService {
      * @param pool runs the reads that may wait for the disk
      */
     public KeyValueService(ServedStore served, ReadPool pool) {
-        this(new ShardReads(served, pool, 1, new FairBudget(0, 0)));
+        this(new ShardReads(served, pool, 1, new FairBudget(Integer.MAX_VALUE, 0)));
     }
 
     /** A service on the node that has these reads. */

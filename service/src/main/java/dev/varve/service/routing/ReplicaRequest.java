@@ -9,6 +9,9 @@ import dev.varve.service.ItemsReader;
 import dev.varve.service.ResultsReader;
 import dev.varve.service.ServiceException;
 import dev.varve.service.ValueReader;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -35,6 +38,7 @@ final class ReplicaRequest implements ValueReader, ResultsReader, ItemsReader {
     private final Tenant tenant;
     private final int grantedBytes;
     private Runnable freeMemory = () -> {};
+    private long heldBytes;
     private int hits;
     private int misses;
 
@@ -88,18 +92,24 @@ final class ReplicaRequest implements ValueReader, ResultsReader, ItemsReader {
         then.run();
     }
 
-    /** Reserves memory for values and their copy in the answer, in place of what was reserved before. */
+    /**
+     * Reserves memory for values and their copy in the answer, in place of what was reserved before. A very large copy
+     * gets its memory only after the read, which has freed its own by then.
+     */
     void hold(long bytes) {
         if (bytes > grantedBytes) {
             throw ReadCodec.notGranted(bytes);
         }
         free();
-        freeMemory = reads.hold(tenant, 2 * bytes);
+        long wanted = Math.clamp(reads.aheadBytesMax(), bytes, 2 * bytes);
+        freeMemory = reads.hold(tenant, wanted);
+        heldBytes = wanted;
     }
 
     private void free() {
         freeMemory.run();
         freeMemory = () -> {};
+        heldBytes = 0;
     }
 
     // ---- Answers ----
@@ -109,7 +119,17 @@ final class ReplicaRequest implements ValueReader, ResultsReader, ItemsReader {
         long users = replica instanceof ShardReplica shard ? shard.usersRevision() : 0;
         BodyWriter out = ReadCodec.done(users, replica.store().state().visibleRevision(), expectedBytes);
         result.accept(out);
-        answer.complete(out.bytes());
+        long lackingBytes = heldBytes == 0 ? 0 : 2 * expectedBytes - heldBytes;
+        if (lackingBytes < Allocator.LARGE_BYTES) {
+            answer.complete(out.bytes());
+        } else {
+            try (Account copy =
+                    replica.store().state().environment().allocator().open(Purpose.WORK)) {
+                var _ = copy.tryGrow(lackingBytes)
+                        ? answer.complete(out.bytes())
+                        : answer.completeExceptionally(reads.lacksMemory());
+            }
+        }
         free();
     }
 

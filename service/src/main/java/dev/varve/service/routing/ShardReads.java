@@ -281,25 +281,35 @@ public final class ShardReads implements ReadRouter {
     // ---- Memory and time ----
 
     /**
-     * Takes memory for work that must not wait for it: it holds locks, or memory on another node.
+     * Takes memory for work that must not wait for it: it holds locks, or memory on another node. More than the
+     * capacity is granted only while little else is used.
      *
      * @return the task that frees the memory, or null if there is none
      */
     @Nullable
     Runnable tryHold(Tenant tenant, long bytes) {
-        long taken = Math.min(bytes, memory.capacity());
-        return memory.tryOverdraw(tenant, taken, memory.capacity() / 2) ? () -> memory.release(tenant, taken) : null;
+        long overdraft = Math.max(memory.capacity() / 2, bytes - memory.capacity() / 2);
+        return memory.tryOverdraw(tenant, bytes, overdraft) ? () -> memory.release(tenant, bytes) : null;
+    }
+
+    /** Returns the most that an answer should hold ahead. Its read needs the rest of the node's memory. */
+    long aheadBytesMax() {
+        return memory.capacity();
     }
 
     /** Like {@link #tryHold}, for an answer. It fails so that another replica is asked. */
     Runnable hold(Tenant tenant, long bytes) {
         Runnable free = tryHold(tenant, bytes);
         if (free == null) {
-            throw new ServiceException(
-                    ServiceException.Kind.NOT_READY,
-                    "node '" + shards.host().node() + "' has no free memory for the answer (--memory)");
+            throw lacksMemory();
         }
         return free;
+    }
+
+    ServiceException lacksMemory() {
+        return new ServiceException(
+                ServiceException.Kind.NOT_READY,
+                "node '" + shards.host().node() + "' has no free memory for the answer (--memory)");
     }
 
     long nanos() {

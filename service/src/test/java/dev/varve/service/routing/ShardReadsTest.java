@@ -19,6 +19,22 @@ import org.junit.jupiter.api.io.TempDir;
 class ShardReadsTest {
 
     @Test
+    void memoryAboveTheCapacityIsCountedWholeAndOnlyGrantedBesideLittle(@TempDir Path data) {
+        FairBudget memory = new FairBudget(100, 0);
+        try (ServedStore served = new StandaloneStore(Store.open(data, StoreOptions.defaults()), "a", Runnable::run)) {
+            ShardReads reads = new ShardReads(served, new ReadPool(Runnable::run, 1), 1, memory);
+            Runnable free = reads.hold(Tenant.SYSTEM, 180);
+            assertThat(memory.used()).isEqualTo(180);
+            assertThat(reads.tryHold(Tenant.SYSTEM, 1)).isNull();
+            free.run();
+
+            var _ = reads.hold(Tenant.SYSTEM, 51);
+
+            assertThat(reads.tryHold(Tenant.SYSTEM, 180)).isNull();
+        }
+    }
+
+    @Test
     void workThatWaitsForOtherNodesLeavesThemAllReadThreads(@TempDir Path data) {
         List<Runnable> reading = new ArrayList<>();
         List<Runnable> waiting = new ArrayList<>();

@@ -50,11 +50,6 @@ public final class Account implements AutoCloseable {
         return new byte[length];
     }
 
-    /** Releases the memory of an array that this account has allocated or taken over. */
-    public void free(byte[] array) {
-        release(Allocator.sizeOf(array.length));
-    }
-
     /**
      * Charges bytes that other code is about to allocate, such as a library. See {@link Allocator#sizeOf}.
      *

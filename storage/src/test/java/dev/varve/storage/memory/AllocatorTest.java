@@ -44,7 +44,7 @@ class AllocatorTest {
         assertThat(account.allocate(300_000)).hasSize(300_000);
         assertThat(allocator.usedBytes(Purpose.WORK)).isEqualTo(2 * MIB + 300_000);
 
-        account.free(first);
+        account.release(Allocator.sizeOf(first.length));
         assertThat(allocator.usedBytes(Purpose.WORK)).isEqualTo(300_000);
 
         account.close();
