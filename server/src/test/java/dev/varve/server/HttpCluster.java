@@ -4,6 +4,8 @@ import static dev.varve.server.RawClient.head;
 
 import dev.varve.server.RawClient.Answer;
 import dev.varve.storage.io.Environment;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.testkit.EmptyAccounts;
 import dev.varve.testkit.Eventually;
 import dev.varve.testkit.cluster.Invariants;
 import dev.varve.testkit.network.Conditions;
@@ -39,6 +41,7 @@ final class HttpCluster implements AutoCloseable {
     private final Map<String, ClusterSettings.Address> raft = new LinkedHashMap<>();
     private final Map<String, InetSocketAddress> http = new ConcurrentHashMap<>();
     private final Map<String, VarveServer> running = new LinkedHashMap<>();
+    private final Map<String, Allocator> allocators = new LinkedHashMap<>();
     private final Invariants invariants = new Invariants();
 
     /** By the node that connects, and its peer. */
@@ -147,6 +150,7 @@ final class HttpCluster implements AutoCloseable {
                 environments.apply(node).witnessedBy(invariants));
         synchronized (running) {
             running.put(node, server);
+            allocators.put(node, Accounts.of(server));
         }
     }
 
@@ -168,6 +172,7 @@ final class HttpCluster implements AutoCloseable {
         VarveServer server;
         synchronized (running) {
             server = running.remove(node);
+            allocators.remove(node);
         }
         Objects.requireNonNull(server).close();
     }
@@ -219,6 +224,14 @@ final class HttpCluster implements AutoCloseable {
 
     @Override
     public void close() {
+        Map<String, Allocator> checked;
+        synchronized (running) {
+            checked = Map.copyOf(allocators);
+        }
+        EmptyAccounts.stop(checked, this::stopAll);
+    }
+
+    private void stopAll() {
         List<CompletableFuture<Void>> stopping = List.copyOf(running.keySet()).stream()
                 .map(node -> CompletableFuture.runAsync(() -> stop(node), Thread::startVirtualThread))
                 .toList();

@@ -16,6 +16,8 @@ import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.testkit.EmptyAccounts;
 import dev.varve.testkit.Eventually;
 import dev.varve.testkit.SimulatedFileSystem;
 import dev.varve.testkit.cluster.Invariants;
@@ -76,6 +78,10 @@ public final class InProcessCluster implements AutoCloseable {
 
     private final Map<String, SimulatedFileSystem> disks = new TreeMap<>();
     private final Map<String, ClusterNode> nodes = new TreeMap<>();
+
+    /** The allocator of each node's last start. */
+    private final Map<String, Allocator> allocators = new ConcurrentHashMap<>();
+
     private final Invariants invariants = new Invariants();
     private final ExecutorService threads = Executors.newCachedThreadPool();
 
@@ -302,6 +308,7 @@ public final class InProcessCluster implements AutoCloseable {
 
     private ClusterNode create(String name, Map<String, InetSocketAddress> peers, Environment environment)
             throws IOException {
+        allocators.put(name, environment.allocator());
         return new ClusterNode(
                 new ClusterOptions(
                         name,
@@ -477,6 +484,11 @@ public final class InProcessCluster implements AutoCloseable {
     /** The last node usually leads, and waits a second for a successor. The test goes on meanwhile. */
     @Override
     public void close() {
+        allocators.keySet().retainAll(nodes.keySet());
+        EmptyAccounts.stop(allocators, this::stopForGood);
+    }
+
+    private void stopForGood() {
         nodes.keySet().stream().limit(Math.max(0, nodes.size() - 1)).toList().forEach(this::stop);
         List<ClusterNode> last = List.copyOf(nodes.values());
         nodes.clear();
