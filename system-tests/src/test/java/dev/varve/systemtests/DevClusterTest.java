@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The cluster for one machine, as the README shows it. */
+/** The cluster for one machine, as the tour shows it. */
 @Tag("proof")
 class DevClusterTest {
 
