@@ -76,6 +76,8 @@ final class RespConnection extends Connection {
     /** Replies that are not written yet, so that many small ones need one buffer; or null. */
     private @Nullable ByteBuf gathered;
 
+    private final RespWriter.Output output = this::inParts;
+
     /** The beginning of the reply that is about to be counted, if that is an error. */
     private @Nullable String replyError;
 
@@ -337,14 +339,18 @@ final class RespConnection extends Connection {
         }
         ByteBuf out = gathered;
         if (expectedBytes >= Allocator.LARGE_BYTES && !(out instanceof CompositeByteBuf)) {
-            CompositeByteBuf parts = Unpooled.compositeBuffer(Integer.MAX_VALUE);
-            out = out == null ? parts : parts.addComponent(true, out);
-            gathered = out;
+            out = inParts();
         } else if (out == null) {
             out = channel().alloc().buffer(roomForMore(expectedBytes));
             gathered = out;
         }
-        return new RespWriter(out, version3);
+        return new RespWriter(out, output, version3);
+    }
+
+    private CompositeByteBuf inParts() {
+        CompositeByteBuf parts = Unpooled.compositeBuffer(Integer.MAX_VALUE);
+        gathered = gathered == null ? parts : parts.addComponent(true, gathered);
+        return parts;
     }
 
     /** The replies to a pipeline mostly have similar sizes, and a buffer that grows is copied. */

@@ -1,6 +1,7 @@
 package dev.varve.server.resp;
 
 import dev.varve.redis.RespEncoder;
+import dev.varve.storage.memory.Allocator;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.CompositeByteBuf;
@@ -19,16 +20,24 @@ final class RespWriter extends RespEncoder {
     /** A composite refers to values of this size, and gets other bytes in parts of about this size. */
     private static final int PART_BYTES = 1 << 10;
 
-    private final ByteBuf out;
-
-    /** Where short pieces go: the output itself, or the next part of a composite. */
-    private final ByteBuf next;
-
+    private final Output output;
     private final int start;
 
+    private ByteBuf out;
+
+    /** Where short pieces go: the output itself, or the next part of a composite. */
+    private ByteBuf next;
+
+    /** The owner of the output. */
+    interface Output {
+        /** Replaces the output by a composite that begins with the same bytes, and returns it. */
+        CompositeByteBuf inParts();
+    }
+
     /** @param version3 whether the client has asked for RESP3 */
-    RespWriter(ByteBuf out, boolean version3) {
+    RespWriter(ByteBuf out, Output output, boolean version3) {
         super(version3);
+        this.output = output;
         this.out = out;
         this.next = out instanceof CompositeByteBuf ? Unpooled.buffer() : out;
         this.start = out.writerIndex();
@@ -54,6 +63,10 @@ final class RespWriter extends RespEncoder {
 
     @Override
     public void encoded(byte[] bytes) {
+        if (bytes.length >= Allocator.LARGE_BYTES && !(out instanceof CompositeByteBuf)) { // As in ECHO.
+            out = output.inParts();
+            next = Unpooled.buffer();
+        }
         if (out instanceof CompositeByteBuf parts && next.readableBytes() + bytes.length >= PART_BYTES) {
             finish();
             if (bytes.length >= PART_BYTES) {

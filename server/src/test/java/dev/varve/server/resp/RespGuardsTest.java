@@ -92,6 +92,29 @@ class RespGuardsTest {
     }
 
     @Test
+    void repliesThatRepeatALargeArgumentKeepTheirOrder() throws Exception {
+        String text = "0123456789".repeat(30_000);
+        other.sendAll(List.of(
+                List.of("ECHO", "a"),
+                List.of("ECHO", text),
+                List.of("PING", text),
+                List.of("MULTI"),
+                List.of("INCR", "n"),
+                List.of("ECHO", text),
+                List.of("INCR", "n"),
+                List.of("EXEC"),
+                List.of("ECHO", "z")));
+
+        List<String> replies = new ArrayList<>();
+        for (int i = 0; i < 9; i++) {
+            replies.add(other.reply().replace(text, "TEXT"));
+        }
+        assertThat(String.join(", ", replies))
+                .isEqualTo("$1 a, $300000 TEXT, $300000 TEXT, +OK, +QUEUED, +QUEUED, +QUEUED,"
+                        + " *3 :1 $300000 TEXT :2, $1 z");
+    }
+
+    @Test
     void halfACommandHoldsOnlyTheMemoryThatHasArrived() throws Exception {
         List<RedisSocket> clients = new ArrayList<>();
         long before = memoryBytes();
