@@ -35,7 +35,7 @@ final class Flood {
 
     /** A row that gets such an answer would prove nothing. */
     private static final Pattern ILLEGAL = Pattern.compile(
-            "-(NOPERM|NOAUTH|WRONGTYPE|NOSCRIPT|ERR (syntax|wrong number|unknown|Function not found))|40[13] |5\\d\\d ");
+            "-(NOPERM|NOAUTH|WRONGTYPE|NOSCRIPT|ERR (syntax|wrong number|unknown|Function not found|DUMP))|40[13] |5\\d\\d ");
 
     private static final int SHARED_BYTES_MIN = 64 << 10;
 

@@ -55,6 +55,7 @@ record FloodRow(
             of(FloodData.STREAM, "xreadgroup group 1 1 streams $key 0"),
             of(FloodData.HASH, "eval return(redis.call('hget',KEYS[1],'a')) 1 $key"),
             of(FloodData.HASH, "eval return(redis.call('hset',KEYS[1],'b',redis.call('hget',KEYS[1],'a'))) 1 $key"),
+            of(FloodData.NOTHING, "restore $key 0 $dumped replace"),
             of(FloodData.NOTHING, "script load --$value"),
             of(FloodData.HASH, "hgetall $key").ofMany(),
             of(FloodData.LIST, "lrange $key 0 -1").ofMany(),

@@ -164,6 +164,7 @@ record Row(Need need, String line, @Nullable String body) {
                         case "$script" -> SCRIPT;
                         case "$sha" -> SCRIPT_SHA;
                         case "$dump" -> DUMP;
+                        case "$dumped" -> ListDump.of(input.value());
                         case "$library" -> LIBRARY;
                         default -> input.fill(word, repetition);
                     });
