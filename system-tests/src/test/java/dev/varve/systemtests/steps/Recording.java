@@ -14,23 +14,24 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An undisturbed run of a procedure, during which a client writes. Each value is its key.
  *
- * @param isLong true if a spanning write precedes a merge, and a split follows it
+ * @param laterSplit the key at which a merged shard is split, or null. A spanning write then precedes the merge
  * @param logs by the ids of the groups
  * @param after the disks at the end
  */
 record Recording(
         Layout layout,
         Procedure procedure,
-        boolean isLong,
+        @Nullable String laterSplit,
         SortedMap<Integer, GroupLog> logs,
         Map<String, SimulatedFileSystem> after) {
 
-    /** These are written first. They lie on all sides of the boundaries "f" and "m". */
-    static final List<String> OLD_KEYS = List.of("c", "h", "t");
+    /** These are written first. They lie on all sides of the boundaries "f", "m" and "t". */
+    static final List<String> OLD_KEYS = List.of("c", "h", "p", "t");
 
     /** An old key with this ending is deleted just before the one with the next ending is written. */
     static final String DELETED = "/deleted";
@@ -40,19 +41,24 @@ record Recording(
     private static final int WRITES_MAX = 12;
     private static final Duration WRITE_PAUSE = Duration.ofMillis(25);
 
-    static Recording of(Layout layout, Procedure procedure, boolean isLong, Path directory) throws IOException {
-        Recording recording = ofRun(layout, procedure, isLong, directory);
+    static Recording of(Layout layout, Procedure procedure, @Nullable String laterSplit, Path directory)
+            throws IOException {
+        Recording recording = ofRun(layout, procedure, laterSplit, directory);
         if (procedure == Procedure.MERGE) {
             recording.recordDeletion();
         }
         return recording;
     }
 
-    static String name(Procedure procedure, boolean isLong) {
-        return isLong ? "write, " + procedure + " and split" : procedure.toString();
+    static String name(Procedure procedure, @Nullable String laterSplit) {
+        return laterSplit == null ? procedure.toString() : "write, " + procedure + " and split at " + laterSplit;
     }
 
-    private static Recording ofRun(Layout layout, Procedure procedure, boolean isLong, Path directory)
+    boolean isLong() {
+        return laterSplit != null;
+    }
+
+    private static Recording ofRun(Layout layout, Procedure procedure, @Nullable String laterSplit, Path directory)
             throws IOException {
         try (Trial trial = new Trial(layout, procedure, directory, 0)) {
             Cluster cluster = trial.cluster;
@@ -68,10 +74,10 @@ record Recording(
             read(cluster, logs);
             logs.replaceAll((_, log) -> new GroupLog(log.entries().lastKey(), log.entries()));
             cluster.lose(procedure.lost);
-            run(trial, procedure, isLong);
+            run(trial, procedure, laterSplit);
             read(cluster, logs);
             Map<String, SimulatedFileSystem> after = Layout.disks(cluster);
-            return new Recording(layout, procedure, isLong, logs, after);
+            return new Recording(layout, procedure, laterSplit, logs, after);
         }
     }
 
@@ -86,8 +92,9 @@ record Recording(
         }
     }
 
-    private static void run(Trial trial, Procedure procedure, boolean isLong) {
+    private static void run(Trial trial, Procedure procedure, @Nullable String laterSplit) {
         Cluster cluster = trial.cluster;
+        boolean isLong = laterSplit != null;
         OLD_KEYS.forEach(key -> cluster.administer("b", "DELETE /v1/key?key=" + key + DELETED, ""));
         OLD_KEYS.forEach(key -> put(cluster, key + FIRST));
         CompletableFuture<Void> writes = CompletableFuture.runAsync(
@@ -112,9 +119,9 @@ record Recording(
         }
         writes.join();
         awaitEnd(cluster);
-        if (isLong) { // The child then has keys of both partners.
+        if (isLong) {
             OLD_KEYS.forEach(key -> put(cluster, key + "/merged"));
-            cluster.administer("d", "POST /v1/shards/split?key=f", "");
+            cluster.administer("d", "POST /v1/shards/split?key=" + laterSplit, "");
             awaitEnd(cluster);
         }
         OLD_KEYS.forEach(key -> put(cluster, key + "/last"));
@@ -170,7 +177,7 @@ record Recording(
     /** Returns whether a node deletes its replica of a group in the end. */
     boolean deletes(String node, int group) {
         return procedure == Procedure.MERGE
-                ? !isLong && (group == 1 || group == 2)
+                ? !isLong() && (group == 1 || group == 2)
                 : procedure == Procedure.MOVE && node.equals("c") && group == 1;
     }
 

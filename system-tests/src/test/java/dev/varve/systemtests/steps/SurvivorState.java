@@ -132,7 +132,8 @@ record SurvivorState(Recording recording, String node, SortedMap<Integer, Replic
     }
 
     private boolean isMovedIn(String key) {
-        return MOVED_IN.equals(replicas.get(key.compareTo("f") < 0 ? MERGED : MERGED + 1));
+        String split = recording.laterSplit();
+        return split != null && MOVED_IN.equals(replicas.get(key.compareTo(split) < 0 ? MERGED : MERGED + 1));
     }
 
     /** Returns whether the log of a group has a split, or the decision of a merge. */
@@ -241,7 +242,7 @@ record SurvivorState(Recording recording, String node, SortedMap<Integer, Replic
     /** Names each group with the end of its log, and with what it has applied. */
     @Override
     public String toString() {
-        return Recording.name(recording.procedure(), recording.isLong()) + " | " + node + " | "
+        return Recording.name(recording.procedure(), recording.laterSplit()) + " | " + node + " | "
                 + replicas.entrySet().stream()
                         .map(each -> each.getKey() + ": " + each.getValue())
                         .collect(Collectors.joining(", "));

@@ -14,6 +14,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -44,11 +45,11 @@ class SurvivorStatesTest extends Trials {
             "merge | c | 0: job 4 / job 1, 1: forget 1 / forget 1, 2: none, 3: members 1 / before",
             "merge | d | 0: job 6 / job 2, 2: prepare 1 / prepare 1",
             "merge | d | 0: job 6 / job 6, 2: prepare 1 / prepare 1",
-            "write, merge and split | c | 0: job 11 / job 11, 1: forget 1 / before, 2: finish 1 / before",
-            "write, merge and split | c | 0: job 6 / job 6, 1: decide 1 / before, 2: prepare 1 / before",
-            "write, merge and split | c | 0: rows 3 / rows 3, 1: decide 1 / decide 1, 2: prepare 1 / prepare 1",
-            "write, merge and split | c | 0: before / before, 1: split 1 / before, 2: prepare 1 / before, 4: moved in",
-            "write, merge and split | c | 0: job 1 / before, 1: split 1 / split 1, 2: before / before, 3: members 1 / before, 4: moved in",
+            "write, merge and split at f | c | 0: job 11 / job 11, 1: forget 1 / before, 2: finish 1 / before",
+            "write, merge and split at f | c | 0: job 6 / job 6, 1: decide 1 / before, 2: prepare 1 / before",
+            "write, merge and split at f | c | 0: rows 3 / rows 3, 1: decide 1 / decide 1, 2: prepare 1 / prepare 1",
+            "write, merge and split at f | c | 0: before / before, 1: split 1 / before, 2: prepare 1 / before, 4: moved in",
+            "write, merge and split at f | c | 0: job 1 / before, 1: split 1 / split 1, 2: before / before, 3: members 1 / before, 4: moved in",
             "enabling | c | 0: split 1 / split 1, 1: before / before",
             "move | b | 0: before / before, 1: before / before, 2: before / before",
             "split | c | 0: job 2 / job 2, 1: trim 1 / before",
@@ -56,7 +57,7 @@ class SurvivorStatesTest extends Trials {
             "split | c | 0: before / before, 1: writes / before");
 
     /** @param survivor the role of each node stands in {@link Layout} */
-    private record Loss(Procedure procedure, boolean isLong, String survivor) {
+    private record Loss(Procedure procedure, @Nullable String laterSplit, String survivor) {
 
         boolean has(String row) {
             return row.startsWith(this + " | ");
@@ -64,11 +65,14 @@ class SurvivorStatesTest extends Trials {
 
         @Override
         public String toString() {
-            return Recording.name(procedure, isLong) + " | " + survivor;
+            return Recording.name(procedure, laterSplit) + " | " + survivor;
         }
     }
 
-    /** A merge has by far the most states, so it is recorded several times. */
+    /**
+     * A merge has by far the most states, so it is recorded several times. The child of a later split at "f" has keys of
+     * both partners, and the child of one at "t" only some keys of the source.
+     */
     private static Stream<Loss> losses(Job.Kind kind) {
         return switch (kind) {
             case ENABLE -> losses(Procedure.ENABLING, "c");
@@ -76,14 +80,15 @@ class SurvivorStatesTest extends Trials {
             case MERGE ->
                 Stream.concat(
                         losses(Procedure.MERGE, "c", "c", "c", "a", "d"),
-                        Stream.of("c", "c", "a").map(node -> new Loss(Procedure.MERGE, true, node)));
+                        Stream.of("f", "t")
+                                .flatMap(key -> Stream.of("c", "a").map(node -> new Loss(Procedure.MERGE, key, node))));
             case MOVE -> losses(Procedure.MOVE, "b", "c", "d");
             case REFILL -> losses(Procedure.REFILL, "b", "c");
         };
     }
 
     private static Stream<Loss> losses(Procedure procedure, String... survivors) {
-        return Stream.of(survivors).map(node -> new Loss(procedure, false, node));
+        return Stream.of(survivors).map(node -> new Loss(procedure, null, node));
     }
 
     @Test
@@ -110,7 +115,8 @@ class SurvivorStatesTest extends Trials {
                         number -> () -> onLayout(layout -> {
                             Loss loss = losses.get(number);
                             List<SurvivorState> states = SurvivorState.all(
-                                    Recording.of(layout, loss.procedure, loss.isLong, newDirectory()), loss.survivor);
+                                    Recording.of(layout, loss.procedure, loss.laterSplit, newDirectory()),
+                                    loss.survivor);
                             System.out.printf(
                                     "%s has %d states%s%n",
                                     loss, states.size(), LOGS ? ", up to " + states.getLast() : "");
