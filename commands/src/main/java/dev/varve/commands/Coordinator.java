@@ -142,7 +142,7 @@ final class Coordinator {
         for (int shard : decision.unconfirmed) {
             leader.call(shard, new ShardRequest.Finish(decision.attempt, decision.revision), reply -> {
                 if (reply instanceof ShardReply.Done && decision.unconfirmed.remove(shard) && isLate) {
-                    decision.unconfirmed.addAll(leader.calls.heirsOf(shard));
+                    decision.unconfirmed.addAll(leader.calls.heirsOf(shard, leader.id));
                 }
             });
         }

@@ -440,7 +440,7 @@ final class SimulatedShards {
         }
 
         @Override
-        public List<Integer> heirsOf(int shard) {
+        public List<Integer> heirsOf(int shard, int home) {
             return heirs.getOrDefault(shard, List.of());
         }
 

@@ -188,8 +188,8 @@ final class LeaderCalls implements ShardCalls {
     }
 
     @Override
-    public List<Integer> heirsOf(int shard) {
-        return shards.map().heirsOf(shard);
+    public List<Integer> heirsOf(int shard, int home) {
+        return shards.map().heirsOf(shard, home);
     }
 
     @Override

@@ -24,8 +24,8 @@ public interface ShardCalls {
      */
     void call(int shard, ShardRequest request, Consumer<ShardReply> reply);
 
-    /** Returns the shards that a recovery may have made from a replica of a shard, with its prepared rows. */
-    default List<Integer> heirsOf(int shard) {
+    /** Returns the shards that a recovery may have made from a replica of a shard, with the prepared rows of a home. */
+    default List<Integer> heirsOf(int shard, int home) {
         return List.of();
     }
 

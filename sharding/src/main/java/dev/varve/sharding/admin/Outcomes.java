@@ -125,8 +125,9 @@ final class Outcomes {
     /** A retired shard gets no leader if it lacks its merge, and otherwise has no prepared row. */
     private Stream<Integer> recipients(Decision decision) {
         ShardMap map = keeper.map();
+        int home = decision.row().attempt().home();
         return decision.row().participants().stream()
-                .flatMap(shard -> Stream.concat(Stream.of(shard), map.heirsOf(shard).stream()))
+                .flatMap(shard -> Stream.concat(Stream.of(shard), map.heirsOf(shard, home).stream()))
                 .filter(shard -> !map.isRetired(shard) && !map.catalogue().isGone(shard))
                 .distinct();
     }

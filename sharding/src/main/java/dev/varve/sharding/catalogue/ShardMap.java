@@ -163,18 +163,24 @@ public final class ShardMap {
     }
 
     /**
-     * Returns the present shards that a recovery may have made from a replica of a shard. That shard is then recovered,
-     * retired or gone itself. The range of a gone shard is unknown, so all younger shards count.
+     * Returns the present shards that a recovery may have made from a replica of a shard, or may yet make from it. The
+     * range of a gone shard is unknown, so all younger shards count.
+     *
+     * @param home has decided a write of that shard. While both are sound, only recovered shards count, so that no
+     *     decision of a sound cluster waits for a shard that has no part in it
      */
-    public List<Integer> heirsOf(int id) {
-        if (catalogue.epoch(id) == 0 && !isRetired(id) && !catalogue.isGone(id)) {
-            return List.of();
-        }
+    public List<Integer> heirsOf(int id, int home) {
+        boolean areSound = isSound(id) && isSound(home);
         Shard donor = byId.get(id);
         return ordered.stream()
                 .filter(shard -> shard.id() > id && (donor == null || hasHad(donor.descriptor, shard.range())))
                 .map(Shard::id)
+                .filter(heir -> !areSound || catalogue.epoch(heir) > 0)
                 .toList();
+    }
+
+    private boolean isSound(int id) {
+        return catalogue.epoch(id) == 0 && !isRetired(id) && !catalogue.isGone(id);
     }
 
     private static boolean hasHad(Descriptor shard, KeyRange keys) {

@@ -47,19 +47,33 @@ class ShardMapTest {
     }
 
     @Test
-    void onlyARecoveredRetiredOrGoneShardHasHeirs() {
+    void aRecoveredRetiredOrGoneShardHasHeirs() {
         ShardMap map = map(ROOT, FIRST, SECOND);
-        assertThat(map.heirsOf(1)).isEmpty();
+        assertThat(map.heirsOf(1, 3)).isEmpty();
         Catalogue recovered = Catalogue.EMPTY.with(List.of(new Catalogue.Listed(FIRST, MEMBERS, 1)));
-        assertThat(map.with(recovered, List.of(SECOND)).heirsOf(1)).containsExactly(2, 3);
+        assertThat(map.with(recovered, List.of(SECOND)).heirsOf(1, 3)).containsExactly(2, 3);
 
         Descriptor merged = FIRST.mergeWith(SECOND, 4).first();
-        assertThat(map(ROOT, FIRST, SECOND, merged).heirsOf(1)).containsExactly(4, 3);
+        assertThat(map(ROOT, FIRST, SECOND, merged).heirsOf(1, 3)).containsExactly(4, 3);
         Catalogue later = Catalogue.EMPTY.with(
                 List.of(new Catalogue.Listed(merged, MEMBERS), new Catalogue.Listed(child(SECOND), MEMBERS)));
         assertThat(map.with(later.with(later.markingGone(List.of(1, 2))), List.of())
-                        .heirsOf(2))
+                        .heirsOf(2, 3))
                 .containsExactly(4, 3);
+    }
+
+    /** A lagging replica of a sound shard can be the donor of a lost child. */
+    @Test
+    void aSoundShardHasHeirsOnceItsChildOrTheHomeIsRecovered() {
+        ShardMap map = map(ROOT, FIRST, SECOND);
+        assertThat(map.heirsOf(2, 1)).isEmpty();
+        Catalogue child = Catalogue.EMPTY.with(List.of(new Catalogue.Listed(child(SECOND), MEMBERS, 1)));
+        assertThat(map.with(child, List.of(FIRST, SECOND)).heirsOf(2, 1)).containsExactly(3);
+
+        Catalogue home = Catalogue.EMPTY.with(List.of(new Catalogue.Listed(FIRST, MEMBERS, 1)));
+        assertThat(map.with(home, List.of(SECOND)).heirsOf(2, 1))
+                .as("the child may be recovered later")
+                .containsExactly(3);
     }
 
     @Test
