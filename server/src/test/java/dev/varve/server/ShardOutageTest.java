@@ -136,6 +136,11 @@ class ShardOutageTest {
             awaitText(FINDINGS, "No shard has the keys from 'm' on (after shard 1)");
             REQUESTS.forEach(line -> awaitText(line, "lies in a range that has no shard"));
             order("a", "PUT /v1/key?key=a");
+            until(
+                    "the check of a recovery names the new shard, and not the id that stands for the range",
+                    () -> call("a", "POST /v1/shards/recover?shard=7", "")
+                            .text()
+                            .contains("{\"shard\":103,"));
             cluster.stop("c");
             cluster.start("c");
             cluster.nodes().forEach(node -> order(node, "GET /readyz"));

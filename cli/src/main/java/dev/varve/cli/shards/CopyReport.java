@@ -3,6 +3,7 @@ package dev.varve.cli.shards;
 import dev.varve.cli.Printable;
 import dev.varve.cli.Sizes;
 import dev.varve.protocol.RecoveryCopy;
+import dev.varve.protocol.ShardRecovery;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -76,10 +77,19 @@ final class CopyReport {
                 .collect(Collectors.joining(", "));
     }
 
-    /** Returns a warning if the last check has planned to recover a shard from the replica of another shard. */
-    List<String> donorWarnings(int shard) {
-        return donors(shard).isEmpty()
-                ? List.of()
+    /**
+     * Returns a warning if the last check has planned to recover a shard from the replica of another shard.
+     *
+     * @param shard the id in the request. The plan has another one if that id stands for a range without a shard
+     */
+    List<String> donorWarnings(int shard, ShardRecovery plan) {
+        if (donors(shard).isEmpty()) {
+            return List.of();
+        }
+        return plan.shard() != shard
+                ? List.of("Warning: the new shard " + plan.shard() + " gets keys that have no shard. They come from"
+                        + " older replicas, such as " + donors(shard) + ", which may lack later writes. To keep these"
+                        + " writes, start the nodes that had them.")
                 : List.of("Warning: no running node has a replica of shard " + shard + ". Its keys come from older"
                         + " replicas, such as " + donors(shard) + ", which lack the writes since a split or merge. To"
                         + " keep these writes, start its nodes, or restore it from a log archive.");

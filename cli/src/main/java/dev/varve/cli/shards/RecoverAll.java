@@ -40,7 +40,10 @@ final class RecoverAll {
     private final Console console;
     private final boolean asks;
 
-    /** By ascending ids, so the root goes first, and a parent before its children. */
+    /**
+     * By the ascending ids of the requests, so the root goes first, and a parent before its children. The plan for a
+     * range without a shard has the id of its new shard.
+     */
     private final SortedMap<Integer, ShardRecovery> recoveries = new TreeMap<>();
 
     /** The retired shards that lack their merge. They are removed when other shards serve their keys. */
@@ -200,7 +203,7 @@ final class RecoverAll {
         if (!recoveries.isEmpty()) {
             Table table = new Table().texts("SHARD", "FROM", "LAST ENTRY", "LOST VOTERS");
             recoveries.forEach((id, plan) -> table.add(
-                    id == ROOT ? "root" : id.toString(),
+                    id == ROOT ? "root" : Integer.toString(plan.shard()),
                     Printable.of(plan.from()),
                     plan.lastEntry().truncatedTo(ChronoUnit.SECONDS).toString(),
                     Printable.line(String.join(" ", plan.lost()))));
@@ -250,6 +253,28 @@ final class RecoverAll {
         return ids;
     }
 
+    /** Returns the names of the {@link #planned} groups. */
+    String plannedNames() {
+        return planned().stream().map(this::name).collect(Collectors.joining(", "));
+    }
+
+    private String name(int id) {
+        ShardRecovery plan = recoveries.get(id);
+        return RecoverCommand.name(plan == null ? id : plan.shard());
+    }
+
+    /** Warns of each shard that gets its keys from older replicas. */
+    void warnOfDonors() {
+        recoveries.keySet().forEach(this::warnOfDonors);
+    }
+
+    private void warnOfDonors(int id) {
+        ShardRecovery plan = recoveries.get(id);
+        if (plan != null) {
+            shards.copies().donorWarnings(id, plan).forEach(console::say);
+        }
+    }
+
     /** Returns whether the plan leaves a shard without a leader, or a range without a shard. */
     boolean hasRefusals() {
         return refusals.keySet().stream().anyMatch(this::isLeftOut)
@@ -287,11 +312,11 @@ final class RecoverAll {
 
     /** The first plan cannot check the copies of a shard that depends on others. */
     private boolean mayLackCopies(int id) {
-        shards.copies().donorWarnings(id).forEach(console::say);
+        warnOfDonors(id);
         List<String> warnings = shards.copies().planWarnings(id);
         warnings.forEach(console::say);
         try {
-            if (warnings.isEmpty() || !asks || console.confirm("Go on with shard " + id + " without these copies?")) {
+            if (warnings.isEmpty() || !asks || console.confirm("Go on with " + name(id) + " without these copies?")) {
                 return true;
             }
         } catch (IOException e) {
@@ -318,19 +343,19 @@ final class RecoverAll {
 
     private boolean recover(int id, String count) {
         ShardRecovery plan = Objects.requireNonNull(recoveries.get(id));
-        String name = RecoverCommand.name(plan.shard());
+        String name = name(id);
         console.say("Recovering " + name + " from node " + Printable.of(plan.from()) + count + "...");
         try {
-            recoveries.put(plan.shard(), shards.recover(plan.shard(), plan.from(), true));
+            recoveries.put(id, shards.recover(id, plan.from(), true));
             tried.removeIf(other -> says(other, " first"));
             return true;
         } catch (Failure e) {
             String why = String.valueOf(e.getMessage());
             if (why.contains("nother request recovers") || why.contains("needs no recovery")) {
-                recoveries.remove(plan.shard());
+                recoveries.remove(id);
                 console.say("Skipping " + name + ": another request recovers it, or it has a majority again.");
             } else {
-                refusals.put(plan.shard(), why);
+                refusals.put(id, why);
                 console.say("The recovery of " + name + (waitsForAnother(id) ? " must wait. " : " has failed. ") + why);
             }
             tried.add(id);

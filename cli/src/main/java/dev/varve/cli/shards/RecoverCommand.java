@@ -99,9 +99,10 @@ final class RecoverCommand implements Callable<Integer> {
             RecoverAll groups = new RecoverAll(shards, console, !yes);
             groups.plan();
             Set<Integer> planned = groups.planned();
-            String names = planned.stream().map(RecoverCommand::name).collect(Collectors.joining(", "));
+            String names = groups.plannedNames();
             if (!planned.isEmpty()) {
                 warn(planned.contains(0), planned.stream().anyMatch(id -> id != 0), "these shards");
+                groups.warnOfDonors();
                 warnOfMerges(planned, shards);
                 shards.copies().planWarnings().forEach(console::say);
             }
@@ -147,12 +148,13 @@ final class RecoverCommand implements Callable<Integer> {
             ShardRecovery recovery = check(shards, id, node);
             warn(recovery);
             if (id != 0) {
+                shards.copies().donorWarnings(id, recovery).forEach(console::say);
                 warnOfMerges(Set.of(id), shards);
             }
             shards.copies().planWarnings().forEach(console::say);
             if (!dryRun) {
-                confirm(shards, name(id));
-                console.say("Recovering " + name(id) + "...");
+                confirm(shards, name(recovery.shard()));
+                console.say("Recovering " + name(recovery.shard()) + "...");
                 recovery = shards.recover(id, node, true);
             }
             boolean mayBeDivided = !dryRun && !shards.copies().donors(id).isEmpty();
@@ -180,8 +182,9 @@ final class RecoverCommand implements Callable<Integer> {
             RestoreWords.warnings(restore, shards.copies().donors(id)).forEach(console::say);
             shards.copies().planWarnings().forEach(console::say);
             if (!dryRun) {
-                confirm(shards, name(id));
-                console.say("Recovering " + name(id) + "...");
+                String name = name(restore.restore().shard());
+                confirm(shards, name);
+                console.say("Recovering " + name + "...");
                 restore = shards.restore(id, restore.restore().from(), empty, true);
             }
             print(shards, restore.toJson(), RestoreWords.result(restore.restore()));
@@ -240,7 +243,6 @@ final class RecoverCommand implements Callable<Integer> {
 
     /** Only the lost replicas of a target and those of its source know whether a logged merge was given up. */
     private void warnOfMerges(Set<Integer> recovered, ShardClient shards) {
-        recovered.forEach(id -> shards.copies().donorWarnings(id).forEach(console::say));
         ShardStatus status = shards.status();
         for (ShardJob job : status.jobs()) {
             Integer partner = job.partner();

@@ -407,6 +407,36 @@ class ShardsCommandTest {
     }
 
     @Test
+    void theRecoveryOfARangeWithoutAShardNamesTheShardThatGetsIt() {
+        Shard lower = shard(1, null, "m", "c:leader");
+        List<ShardStatus.Gap> gaps = List.of(new ShardStatus.Gap(ShownKey.of("m"), null, 1, null, null));
+        lists.add(new ShardStatus(3, List.of(lower), List.of(), List.of(), List.of(), null, List.of(), gaps));
+        List<RecoveryCopy> donor = List.of(new RecoveryCopy(5, "c", "/data/shards/5.saved-1-9", 0, 1000, null));
+        answers = query -> {
+            boolean confirmed = query.contains("confirm");
+            if (confirmed) {
+                lists.clear();
+                lists.add(status(List.of(), lower, shard(106, "m", null, "c:leader")));
+            }
+            return RecoveryCopy.addTo(
+                    new ShardRecovery(106, "c", 1, Instant.EPOCH, List.of(), confirmed).toJson(), donor);
+        };
+
+        assertThat(shell.run("shards", "recover", "2", "--from=c", "--dry-run")).isZero();
+        assertThat(shell.err())
+                .contains("the new shard 106", "shard 5 on node c")
+                .doesNotContain("shard 2");
+        assertThat(shell.run("shards", "recover", "--all", "--dry-run")).isZero();
+        assertThat(shell.out()).contains("These can be recovered: shard 106.");
+        assertThat(shell.err()).contains("\n106 ", "the new shard 106").doesNotContain("shard 2");
+        assertThat(shell.run("shards", "recover", "--all", "--yes", "-o", "json"))
+                .isZero();
+        assertThat(shell.err()).contains("Recovering shard 106").doesNotContain("shard 2");
+        assertThat(shell.out()).containsOnlyOnce("\"shard\":106").doesNotContain("\"recovered\":false");
+        assertThat(confirmed()).containsExactly("shard=2&from=c");
+    }
+
+    @Test
     void theRecoveryOfALostShardShowsTheEndOfItsArchiveAndAsks() {
         changeAnswer = new ShardRestoreAnswer(
                         new ShardRestore(3, "c", 1, 1, Instant.parse("2026-12-30T03:12:07.250Z"), true, null, false),

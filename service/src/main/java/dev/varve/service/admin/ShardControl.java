@@ -160,7 +160,7 @@ public final class ShardControl {
                 shards.admin().recover(shard, from, confirmed, caller.sender(), deadlineNanos, saved::set),
                 plan -> new Recovered<>(
                         new ShardRecovery(
-                                shard,
+                                plan.shard(),
                                 plan.survivor().node(),
                                 plan.epoch(),
                                 time(plan.survivor().lastMicros()),

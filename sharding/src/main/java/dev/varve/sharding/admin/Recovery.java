@@ -271,7 +271,8 @@ final class Recovery {
                             "node '" + donor + "' has the latest keys of shard " + shard,
                             "Recover from node '" + donor + "'");
                 }
-                return new Found(salvage.plan(shard), salvage.row(), Set.of(donor), salvage);
+                return new Found(
+                        salvage.plan(namesGap ? salvage.row().id() : shard), salvage.row(), Set.of(donor), salvage);
             } else if (namesGap) {
                 RecoveryCheck.checkBasics(shard, from, catalogue, nodes);
             }

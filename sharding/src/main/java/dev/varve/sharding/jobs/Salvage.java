@@ -26,7 +26,7 @@ public record Salvage(Catalogue.Listed row, @Nullable Descriptor parent, Survivo
         return parent == null && row.descriptor().parent() == donor.descriptor().id();
     }
 
-    /** Returns the plan for the shard that the operator has named. */
+    /** Returns the plan for the shard that the operator has named, or for the successor of a range without one. */
     public RecoveryPlan plan(int shard) {
         return new RecoveryPlan(shard, row.epoch(), donor, lostNodes);
     }
