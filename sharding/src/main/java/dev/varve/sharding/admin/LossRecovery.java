@@ -139,17 +139,17 @@ final class LossRecovery {
         if (node != null && !replicas.answering().contains(node)) {
             throw RequestCheck.invalid("node '" + node + "' does not answer", "Start it");
         }
-        if (ofGap != null) {
-            recovery.requireSalvage(replicas.answering());
-        }
         long incarnation = Survey.root(host).store().incarnation();
         SalvageCheck salvage = recovery.salvageCheck(shard, node, found.known(), catalogue, replicas);
         // An archive may know better than a job how that has ended.
         KnownShards known = isEmpty ? salvage.known() : found.known();
         LossPlan plan = ofGap != null
                 ? ofGap
-                : new LossCheck(shard, replicas.survivors(), known, catalogue, incarnation)
-                        .plan(node, isEmpty ? null : (name, id) -> archive(name, id, deadline));
+                : salvage.narrowed(new LossCheck(shard, replicas.survivors(), known, catalogue, incarnation)
+                        .plan(node, isEmpty ? null : (name, id) -> archive(name, id, deadline)));
+        if (ofGap != null || plan.row().id() != shard) {
+            recovery.requireSalvage(replicas.answering());
+        }
         Successors.requireNoDonor(
                 plan.row().descriptor().lastRange(),
                 catalogue,

@@ -86,7 +86,7 @@ final class Donors {
         return open.isEmpty();
     }
 
-    private static List<KeyRange> without(List<KeyRange> ranges, KeyRange taken) {
+    static List<KeyRange> without(List<KeyRange> ranges, KeyRange taken) {
         return ranges.stream()
                 .flatMap(range -> Descriptor.difference(range, taken).stream())
                 .toList();

@@ -48,9 +48,21 @@ final class LostMerges {
 
     private boolean seesMerge() {
         return catalogue.gone().highest() > 0
+                || catalogue.listed().stream().anyMatch(this::hasLostItsFirstKey)
                 || known.shards().stream()
                         .anyMatch(shard -> !KnownShards.mergesIn(shard).isEmpty()
                                 || picture.replicas(shard.id()).stream().anyMatch(replica -> replica.intake() != null));
+    }
+
+    /** Only a merge takes that key from a shard. A younger shard of a lower epoch may come from an undone split. */
+    private boolean hasLostItsFirstKey(Catalogue.Listed row) {
+        byte[] first = Descriptor.start(row.descriptor().range());
+        return picture.groups().stream()
+                .filter(id -> id > row.id())
+                .flatMap(id -> picture.replicas(id).stream())
+                .filter(replica -> replica.epoch() >= row.epoch())
+                .map(NodeReport.Replica::descriptor)
+                .anyMatch(other -> other != null && other.has(first));
     }
 
     // ---- Rows ----

@@ -197,6 +197,11 @@ public final class RecoveryCheck {
         if (catalogue.isGone(wanted.id()) || (isLost && !descriptor.equals(wanted.descriptor()))) {
             throw later("shard " + wanted.id() + " has changed since the check");
         }
+        for (Catalogue.Listed other : catalogue.listed()) {
+            if (other.id() > wanted.id() && other.descriptor().range().overlaps(descriptor.range())) {
+                throw later("shard " + other.id() + " has some of these keys by now");
+            }
+        }
         Catalogue.Listed listed = new Catalogue.Listed(descriptor, wanted.voters(), wanted.epoch());
         List<Catalogue.Change> changes =
                 new ArrayList<>(MergeRecovery.retiring(listed, catalogue, MergeRecovery.known(catalogue, picture)));

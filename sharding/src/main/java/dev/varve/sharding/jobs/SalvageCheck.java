@@ -99,8 +99,14 @@ public final class SalvageCheck {
             return hasLostItsHeir(merge) ? successor(own, merge) : has(own, merge) ? null : ofUnlisted(merge.merged());
         }
         int epoch = RecoveryCheck.requireNoMajority(shard, replicas.apply(shard), catalogue);
-        if (canGoOn(own)) {
+        boolean goesOn = canGoOn(own);
+        if (goesOn) {
             requireNoMergeBeside(newest, own);
+        }
+        Descriptor rest = successorIfOverlapped(goesOn ? own.last() : newest, epoch);
+        if (rest != null) {
+            return salvage(rest, null, own, epoch);
+        } else if (goesOn) {
             return null;
         }
         for (Descriptor.Child child : newest.children()) {
@@ -143,9 +149,18 @@ public final class SalvageCheck {
     /** The shard keeps its id, and the part of its first donor. A new child gets the rest, and is recovered next. */
     private @Nullable Salvage fromDonors(Descriptor lost) {
         requireNoOtherFirst(lost);
-        Donors donors = donors(lost);
+        Descriptor rest = successorIfOverlapped(lost, catalogue.epoch(lost.id()));
+        Donors donors = donors(rest == null ? lost : rest);
         if (donors.haveAll()) {
             List<Donors.Part> parts = donors.parts();
+            if (rest != null) {
+                Donors.Part part = parts.getFirst();
+                return salvage(
+                        Successors.of(lost.id(), part.keys(), catalogue),
+                        null,
+                        part.donor(),
+                        catalogue.epoch(lost.id()));
+            }
             Descriptor heir = parts.size() == 1
                     ? lost
                     : Successors.divided(lost, Descriptor.start(parts.get(1).keys()), catalogue);
@@ -272,6 +287,55 @@ public final class SalvageCheck {
                         "Start or recover shard " + other.id() + " first");
             }
         }
+    }
+
+    // ---- Shards that younger ones overlap ----
+
+    /**
+     * Returns a successor for the first keys of a shard that no younger shard has had, or null if none has had any. A
+     * recovered root may list both shards, when the descriptors of the splits and merges between them are lost. The old
+     * shard then becomes gone, and any further part of it is a range without a shard.
+     *
+     * @param epoch that of the old shard. An unlisted shard of a lower one comes from a split that a recovery has undone
+     */
+    private @Nullable Descriptor successorIfOverlapped(Descriptor old, int epoch) {
+        List<Descriptor> others = new ArrayList<>(new KnownShards(catalogue, List.of()).shards());
+        for (int id : near.apply(old.range())) {
+            if (id > old.id() && !catalogue.isGone(id) && !catalogue.shards().contains(id)) {
+                replicas.apply(id).values().stream()
+                        .filter(replica -> replica.epoch() >= epoch)
+                        .forEach(replica -> others.add(replica.descriptor()));
+            }
+        }
+        Job job = catalogue.jobOf(old.id());
+        List<KeyRange> younger = others.stream()
+                .filter(other -> other.id() > old.id() && (job == null || other.id() != job.child()))
+                .map(Descriptor::lastRange)
+                .filter(old.range()::overlaps)
+                .toList();
+        if (younger.isEmpty()) {
+            return null;
+        }
+        List<KeyRange> own = List.of(old.range());
+        for (KeyRange taken : younger) {
+            own = Donors.without(own, taken);
+        }
+        if (own.isEmpty()) {
+            throw invalid(
+                    "younger shards have all keys of shard " + old.id() + ", so the root's leader removes it",
+                    "Start or recover the root first");
+        }
+        return Successors.of(old.id(), own.getFirst(), catalogue);
+    }
+
+    /** Returns the plan for a lost shard, without the keys that younger shards have. */
+    public LossPlan narrowed(LossPlan plan) {
+        Catalogue.Listed row = plan.row();
+        Descriptor rest = row.isRetired() ? null : successorIfOverlapped(row.descriptor(), row.epoch() - 1);
+        return rest == null
+                ? plan
+                : new LossPlan(
+                        new Catalogue.Listed(rest, row.voters(), row.epoch()), null, plan.node(), plan.archive());
     }
 
     // ---- Merges that only one partner has finished ----

@@ -133,8 +133,11 @@ public final class Successors {
                     && picture.replicas(other.id()).stream()
                             .allMatch(replica -> replica.descriptor() == null
                                     && replica.report().state() != ReplicaReport.State.OPENING);
+            // An older shard without a leader loses these keys in its own recovery.
+            boolean isOutdated = other.id() < parent && !catalogue.isGone(parent) && picture.leader(other.id()) == null;
             if (other.id() != parent
                     && !isLost
+                    && !isOutdated
                     && other.range().overlaps(successor.descriptor().range())) {
                 throw RecoveryCheck.later("shard " + other.id() + " has these keys by now");
             }

@@ -21,6 +21,7 @@ import dev.varve.sharding.catalogue.Catalogue;
 import dev.varve.sharding.catalogue.Job;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.sharding.jobs.Request.Wish;
+import dev.varve.storage.KeyRange;
 import dev.varve.storage.format.Epochs;
 import java.time.Duration;
 import java.util.Collections;
@@ -563,6 +564,95 @@ class MergeRecoveryTest {
                 check(2, Map.of(2, on("a", UPPER, UPPER)), parent, between).plan());
         scene.request(new Wish.Recover(salvage.row()));
         assertThat(requireNonNull(scene.catalogue.listed(3)).descriptor()).isEqualTo(between);
+    }
+
+    /** Returns a young shard whose parent is unknown. No descriptor leads to it from the shards 1 and 2. */
+    private static Descriptor stranger(String start, @Nullable String end) {
+        return new Descriptor(9, 1, new KeyRange(bytes(start), end == null ? null : bytes(end)), 8, List.of());
+    }
+
+    @Test
+    void anOldShardGetsNoKeyThatAYoungerOneHasAlsoIfNoDescriptorLinksThem() {
+        Descriptor young = stranger("p", "t");
+        scene.group(young, THREE);
+        lose(2);
+        scene.add("a:1", 2).descriptor = UPPER;
+        Map<Integer, Map<String, Survivor>> replicas = Map.of(2, on("a", UPPER, UPPER), 9, on("a", young, young));
+        KeyRange first = UPPER.range().before(bytes("p"));
+        assertThat(salvage(2, replicas))
+                .as("before the root lists the younger shard")
+                .extracting(salvage -> salvage.row().descriptor().range())
+                .isEqualTo(first);
+
+        scene.write(requireNonNull(RecoverySteps.lostChild(scene.catalogue, scene.picture())));
+        assertThatThrownBy(() -> recover(UPPER)).hasMessageContaining("shard 9 has some of these keys");
+        Salvage below = requireNonNull(salvage(2, replicas));
+        assertThat(below.row().descriptor().range()).isEqualTo(first);
+        assertThat(below.givesUpDonor()).isTrue();
+        scene.request(new Wish.Recover(below.row()));
+        scene.group(below.row().descriptor(), THREE);
+        assertThat(passesGuard(new Order.Delete("a", 2, "a:1"))).isFalse();
+
+        Salvage above = requireNonNull(check(200, replicas).ofGap());
+        scene.request(new Wish.Recover(above.row()));
+        assertThat(above.donor().descriptor()).isEqualTo(UPPER);
+        assertThat(Successors.gaps(scene.catalogue)).isEmpty();
+        assertShards(1, below.row().id(), 9, above.row().id());
+    }
+
+    @Test
+    void aShardThatARecoveryHasUndoneTakesNoKeysFromAnOlderOne() {
+        Descriptor undone = stranger("g", null);
+        scene.group(undone, THREE);
+        scene.write(new Catalogue.Listed(UPPER, THREE, 1));
+        assertThat(LostMerges.next(scene.catalogue, scene.picture())).isEmpty();
+        assertThat(salvage(2, Map.of(2, on("a", UPPER, UPPER), 9, on("b", undone, undone))))
+                .isNull();
+    }
+
+    @Test
+    void aLostOldShardComesBackWithoutTheKeysOfAYoungerOne() {
+        scene.write(new Catalogue.Listed(stranger("t", null), THREE));
+        lose(1, 2);
+        scene.add("a:1", 1).descriptor = FIRST;
+        KeyRange own = UPPER.range().before(bytes("t"));
+        Salvage fromParent = requireNonNull(salvage(2, Map.of(1, on("a", FIRST, FIRST))));
+        assertThat(fromParent.row().descriptor().range()).isEqualTo(own);
+        assertThatThrownBy(() -> recoverLost(2, UPPER)).hasMessageContaining("shard 9 has some of these keys");
+
+        LossPlan restore = check(2, Map.of()).narrowed(plan(2, UPPER));
+        assertThat(restore.order().archive()).isEqualTo(2);
+        assertThat(restore.row().descriptor().range()).isEqualTo(own);
+        scene.request(new Wish.Recover(restore.row()));
+        assertShards(1, restore.row().id(), 9);
+    }
+
+    @Test
+    void aLostMergedShardComesBackWithoutTheKeysOfAYoungerOne() {
+        scene.write(new Catalogue.Listed(stranger("t", null), THREE));
+        lose(1, 2);
+        scene.add("a:1", 1).descriptor = LOWER;
+        scene.add("a:1", 2).descriptor = UPPER;
+        Map<Integer, Map<String, Survivor>> partners = Map.of(1, on("a", LOWER, LOWER), 2, on("a", UPPER, UPPER));
+        Salvage lower = requireNonNull(check(1, partners, MERGED).plan());
+        scene.request(new Wish.Recover(lower.row()));
+        catchUp();
+        Salvage upper = requireNonNull(salvage(2, partners));
+        scene.request(new Wish.Recover(upper.row()));
+
+        assertThat(List.of(lower, upper)).map(each -> each.donor().descriptor()).containsExactly(LOWER, UPPER);
+        assertShards(lower.row().id(), upper.row().id(), 9);
+    }
+
+    @Test
+    void aRecoveredRootRemovesAnOldShardWhoseFirstKeyAYoungerOneHas() {
+        Descriptor young = stranger("g", null);
+        scene.group(young, THREE);
+        Map<Integer, Map<String, Survivor>> replicas = Map.of(2, on("a", UPPER, UPPER), 9, on("a", young, young));
+        assertThatThrownBy(() -> salvage(2, replicas)).hasMessageContaining("younger shards have all keys of shard 2");
+        catchUp();
+        assertThat(scene.catalogue.isGone(2)).isTrue();
+        assertThat(scene.catalogue.listed(9)).isNotNull();
     }
 
     /** Writes what the root has lost. No new shard may get an id before. */
