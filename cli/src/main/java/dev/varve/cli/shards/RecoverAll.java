@@ -21,6 +21,8 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -35,6 +37,8 @@ final class RecoverAll {
 
     /** A refusal is final if it has lasted for so many looks. The root's leader needs a moment to list lost jobs. */
     private static final int FINAL_LOOKS = 10;
+
+    private static final Pattern RESTORED_SHARD = Pattern.compile("--shard (\\d{1,9}) ");
 
     private final ShardClient shards;
     private final Console console;
@@ -414,11 +418,8 @@ final class RecoverAll {
 
     /** Names the groups without a leader at the last look, and their remedies. */
     String remedies() {
-        Map<Boolean, String> names = leaderless.stream()
-                .collect(Collectors.partitioningBy(
-                        this::needsBackup, Collectors.mapping(RecoverCommand::name, Collectors.joining(", "))));
-        String lost = names.getOrDefault(true, "");
-        String open = names.getOrDefault(false, "");
+        String lost = names(leaderless.stream().filter(this::needsBackup).map(this::toRestore));
+        String open = names(leaderless.stream().filter(id -> !needsBackup(id)));
         List<String> sentences = new ArrayList<>();
         if (!lost.isEmpty()) {
             sentences.add(
@@ -427,7 +428,9 @@ final class RecoverAll {
         }
         leaderless.stream()
                 .filter(id -> needsBackup(id) && says(id, "older replicas"))
-                .forEach(id -> sentences.add(refusals.get(id)));
+                .map(refusals::get)
+                .distinct()
+                .forEach(sentences::add);
         gaps.forEach(gap -> sentences.add("No shard has " + ShardText.keys(gap) + "."));
         if (!gaps.isEmpty()) {
             sentences.add(
@@ -440,6 +443,16 @@ final class RecoverAll {
                     + ". Run the command again for a new plan, or see 'varve doctor'.");
         }
         return String.join(" ", sentences);
+    }
+
+    /** The refusal of an old shard can concern a younger one that the root has lost, and that no list shows. */
+    private int toRestore(int id) {
+        Matcher named = RESTORED_SHARD.matcher(refusals.getOrDefault(id, ""));
+        return named.find() ? Integer.parseInt(named.group(1)) : id;
+    }
+
+    private static String names(Stream<Integer> ids) {
+        return ids.distinct().sorted().map(RecoverCommand::name).collect(Collectors.joining(", "));
     }
 
     /** Returns the names of the groups that were recovered. */

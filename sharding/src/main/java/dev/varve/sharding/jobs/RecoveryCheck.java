@@ -68,9 +68,7 @@ public final class RecoveryCheck {
         if (best == null) {
             throw merge != null
                     ? isMerged(shard, merge, "and no node that answers has a replica of it")
-                    : invalid(
-                            "no node that answers has a usable replica of " + name(shard),
-                            "Start a node that has one, or " + restore(shard));
+                    : hasNoReplica(shard);
         }
         int epoch = requireNoMajority(shard, survivors, catalogue);
         requireNoRecovery(shard, survivors, catalogue);
@@ -111,6 +109,12 @@ public final class RecoveryCheck {
                 ? "restore a backup"
                 : "restore a backup of this shard: 'varve restore REPOSITORY --shard " + shard
                         + " --data DIR', and then 'varve shards recover " + shard + " --from NODE --restored'";
+    }
+
+    static StoreException hasNoReplica(int shard) {
+        return invalid(
+                "no node that answers has a usable replica of " + name(shard),
+                "Start a node that has one, or " + restore(shard));
     }
 
     static StoreException isMerged(int shard, Merge merge, String detail) {

@@ -93,10 +93,10 @@ public final class SalvageCheck {
         Merge merge = own == null || finishOf(own) == null ? known.mergeOf(shard) : finishOf(own);
         if (newest == null) {
             return null;
-        } else if (own == null) {
-            return merge == null ? fromDonors(newest) : null;
         } else if (merge != null) {
-            return hasLostItsHeir(merge) ? successor(own, merge) : has(own, merge) ? null : ofUnlisted(merge.merged());
+            return ofPartner(own, merge);
+        } else if (own == null) {
+            return fromDonors(newest);
         }
         int epoch = RecoveryCheck.requireNoMajority(shard, replicas.apply(shard), catalogue);
         boolean goesOn = canGoOn(own);
@@ -117,6 +117,19 @@ public final class SalvageCheck {
         }
         requireChildren(own, newest);
         return salvage(newest, known.descriptor(newest.parent()), own, epoch);
+    }
+
+    private @Nullable Salvage ofPartner(@Nullable Survivor own, Merge merge) {
+        if (own != null && hasLostItsHeir(merge)) {
+            return successor(own, merge);
+        } else if (own != null && has(own, merge)) {
+            return null;
+        }
+        Descriptor lost = unlisted(merge.merged());
+        if (lost != null && donors(lost).replicas().isEmpty()) { // No list would tell the operator of that shard.
+            throw RecoveryCheck.hasNoReplica(lost.id());
+        }
+        return own == null ? null : ofUnlisted(merge.merged());
     }
 
     private Salvage salvage(Descriptor heir, @Nullable Descriptor parent, Survivor donor, int leastEpoch) {
@@ -268,10 +281,15 @@ public final class SalvageCheck {
 
     /** No list shows a shard that the root has lost, and that has no replica. So its donor stands for it. */
     private @Nullable Salvage ofUnlisted(int id) {
+        Descriptor lost = unlisted(id);
+        return lost == null ? null : fromDonors(lost);
+    }
+
+    private @Nullable Descriptor unlisted(int id) {
         Descriptor lost = known.descriptor(id);
         return lost == null || catalogue.shards().contains(id) || known.mergeOf(id) != null || best(id) != null
                 ? null
-                : fromDonors(lost);
+                : lost;
     }
 
     /** The new store replaces the donor, and drops the keys that the shard has given away. */

@@ -566,6 +566,16 @@ class MergeRecoveryTest {
         assertThat(requireNonNull(scene.catalogue.listed(3)).descriptor()).isEqualTo(between);
     }
 
+    @Test
+    void thePartnersOfAnUnlistedShardWithoutADonorNameItsRestore() {
+        Descriptor left = MERGED.split(bytes("g"), 4, THREE);
+        for (int partner : List.of(1, 2)) {
+            assertThatThrownBy(() -> check(partner, Map.of(2, on("b", UPPER, UPPER)), left)
+                            .plan())
+                    .hasMessageContainingAll("usable replica of shard 3", "--shard 3");
+        }
+    }
+
     /** Returns a young shard whose parent is unknown. No descriptor leads to it from the shards 1 and 2. */
     private static Descriptor stranger(String start, @Nullable String end) {
         return new Descriptor(9, 1, new KeyRange(bytes(start), end == null ? null : bytes(end)), 8, List.of());
