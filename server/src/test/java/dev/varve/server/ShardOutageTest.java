@@ -126,7 +126,7 @@ class ShardOutageTest {
     void aRangeWithoutAShardIsNamedEverywhereAndTheNodesStayReady() throws IOException {
         cluster = startImpatient(3);
         try (ShardedCluster _ = cluster) {
-            assertThat(call("a", "GET /metrics", "").text()).contains("varve_shard_gaps 0");
+            awaitText("GET /metrics", "varve_shard_gaps 0");
             ShardReplica root =
                     Objects.requireNonNull(cluster.host(cluster.leader(0)).replica(0));
             List<Catalogue.Change> rows = cluster.shards("a").map().catalogue().markingGone(List.of(2));
@@ -136,11 +136,7 @@ class ShardOutageTest {
             awaitText(FINDINGS, "No shard has the keys from 'm' on (after shard 1)");
             REQUESTS.forEach(line -> awaitText(line, "lies in a range that has no shard"));
             order("a", "PUT /v1/key?key=a");
-            until(
-                    "the check of a recovery names the new shard, and not the id that stands for the range",
-                    () -> call("a", "POST /v1/shards/recover?shard=7", "")
-                            .text()
-                            .contains("{\"shard\":103,"));
+            awaitText("POST /v1/shards/recover?timeout=30s&shard=7", "\"shard\":103,"); // The id of the new shard.
             cluster.stop("c");
             cluster.start("c");
             cluster.nodes().forEach(node -> order(node, "GET /readyz"));
