@@ -314,7 +314,7 @@ public final class SalvageCheck {
      * recovered root may list both shards, when the descriptors of the splits and merges between them are lost. The old
      * shard then becomes gone, and any further part of it is a range without a shard.
      *
-     * @param epoch that of the old shard. An unlisted shard of a lower one comes from a split that a recovery has undone
+     * @param epoch that of the old shard. An unlisted shard of a lower epoch comes from an undone split
      */
     private @Nullable Descriptor successorIfOverlapped(Descriptor old, int epoch) {
         List<Descriptor> others = new ArrayList<>(new KnownShards(catalogue, List.of()).shards());

@@ -71,8 +71,8 @@ class SurvivorStatesTest extends Trials {
     }
 
     /**
-     * A merge has by far the most states, so it is recorded several times. The child of a later split at "f" has keys of
-     * both partners, and the child of one at "t" only some keys of the source.
+     * A merge has by far the most states, so it is recorded several times. The child of a later split at "f" has keys
+     * of both partners, and the child of one at "t" only some keys of the source.
      */
     private static Stream<Loss> losses(Job.Kind kind) {
         return switch (kind) {
