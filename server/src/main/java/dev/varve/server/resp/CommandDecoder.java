@@ -89,6 +89,9 @@ final class CommandDecoder {
     private long granted = SMALL_BYTES_MAX;
     private boolean dropped;
 
+    /** What {@link #mayExceedValue} returned before the command was dropped, and its options with it. */
+    private boolean droppedMayExceedValue;
+
     /** The name of the previous command. Most clients repeat it, and it then needs no new array. */
     private byte[] lastName = NO_NAME;
 
@@ -395,6 +398,9 @@ final class CommandDecoder {
      * that compare a string with an argument. Its name must have arrived.
      */
     boolean mayExceedValue() {
+        if (dropped) {
+            return droppedMayExceedValue;
+        }
         return hasPrefix(lastName, "mset")
                 || hasPrefix(lastName, "delifeq")
                 || hasPrefix(lastName, "delex")
@@ -410,6 +416,7 @@ final class CommandDecoder {
 
     /** Discards the current command. It still has to be read, so that the next one can be. */
     void drop() {
+        droppedMayExceedValue = mayExceedValue();
         dropped = true;
         partial = null;
         byte[] name = count == 0 || arguments[0].length > NAME_BYTES_MAX ? NO_NAME : arguments[0];

@@ -95,6 +95,20 @@ class CommandDecoderTest {
         assertThat(decoder.isDropped()).isFalse();
     }
 
+    /** Otherwise a command that has only lacked memory would be called too large. */
+    @Test
+    void aDroppedCommandKeepsTheLimitOfItsOptions() throws Exception {
+        String compared = array("SET", "k", "new", "IFEQ", "v".repeat(50_000));
+        ByteBuf in = Unpooled.copiedBuffer(compared + array("SET", "k", "v".repeat(50_000)), ISO_8859_1);
+        for (boolean compares : List.of(true, false)) {
+            assertThat(decoder.decode(in, false)).isEqualTo(CommandDecoder.State.MEMORY);
+            decoder.drop();
+            assertThat(decoder.decode(in, false)).isEqualTo(CommandDecoder.State.COMMAND);
+            assertThat(decoder.mayExceedValue()).isEqualTo(compares);
+            var _ = decoder.take();
+        }
+    }
+
     /** The texts are those of Redis 7.0. */
     @ParameterizedTest
     @CsvSource(

@@ -48,7 +48,7 @@ class FloodTest {
     private static final long SAMPLE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
     private static final long NEIGHBOUR_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-    private static final String FIXED_ROWS = "hget |hset .key a|lpop .key$|xread block|PUT /put";
+    private static final String FIXED_ROWS = "hget |hset .key a|lpop .key$|set .*ifeq|xread block|PUT /put";
     private static final Pattern ROWS = Pattern.compile(System.getProperty("varve.flood.rows", FIXED_ROWS));
     private static final String[] PART =
             System.getProperty("varve.flood.part", "1/1").split("/", 2);
