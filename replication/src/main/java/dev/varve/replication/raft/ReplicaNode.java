@@ -245,7 +245,7 @@ public final class ReplicaNode implements AutoCloseable {
                 environment.ticker(),
                 memory,
                 largeEntries,
-                log -> ReplicatedLog.of(log, storage, largeEntries, this::retryLater),
+                log -> ReplicatedLog.of(log, storage::tryLoad, largeEntries, this::retryLater),
                 environment.heapBytes(),
                 lease,
                 () -> Math.max(state.clusterLevel(), rootLevel.getAsInt()) >= ClusterLevel.VERSION_0_5,

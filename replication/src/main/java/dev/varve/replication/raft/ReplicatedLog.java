@@ -2,14 +2,20 @@ package dev.varve.replication.raft;
 
 import com.alipay.sofa.jraft.entity.EnumOutter.EntryType;
 import com.alipay.sofa.jraft.entity.LogEntry;
+import com.alipay.sofa.jraft.entity.LogId;
 import com.alipay.sofa.jraft.storage.LogManager;
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.replication.transport.EntryLender;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.WeakHashMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,13 +37,27 @@ final class ReplicatedLog implements InvocationHandler {
         private Filler() {}
     }
 
+    /** See {@link VarveLogStorage#tryLoad}. */
+    interface Loader {
+        LargeEntries.@Nullable Data tryLoad(LogId id, StandIn entry);
+    }
+
+    /** A replicator's wait for a new entry. */
+    private record Wait(long id, LogManager.NewLogCallback callback) {}
+
     private final LogManager log;
-    private final VarveLogStorage storage;
+    private final Loader storage;
     private final LargeEntries large;
     private final Executor later;
     private volatile boolean hasWithheld;
 
-    private ReplicatedLog(LogManager log, VarveLogStorage storage, LargeEntries large, Executor later) {
+    /** The last wait of each replicator. It may have ended. */
+    @GuardedBy("waits")
+    private final Map<Object, Wait> waits = new WeakHashMap<>();
+
+    private final AtomicBoolean isWakingDue = new AtomicBoolean();
+
+    private ReplicatedLog(LogManager log, Loader storage, LargeEntries large, Executor later) {
         this.log = log;
         this.storage = storage;
         this.large = large;
@@ -45,7 +65,7 @@ final class ReplicatedLog implements InvocationHandler {
     }
 
     /** @param later runs a task after {@link #RETRY_MILLIS}, on a thread that may block */
-    static LogManager of(LogManager log, VarveLogStorage storage, LargeEntries large, Executor later) {
+    static LogManager of(LogManager log, Loader storage, LargeEntries large, Executor later) {
         return (LogManager) Proxy.newProxyInstance(
                 LogManager.class.getClassLoader(),
                 new Class<?>[] {LogManager.class},
@@ -56,20 +76,48 @@ final class ReplicatedLog implements InvocationHandler {
     public @Nullable Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
         if (method.getName().equals("getEntry")) {
             return entry((long) arguments[0]);
-        } else if (method.getName().equals("wait") && hasWithheld && (long) arguments[0] < log.getLastLogIndex()) {
-            hasWithheld = false;
-            // The log has further entries, so it would call back at once, again and again.
-            LogManager.NewLogCallback callback = (LogManager.NewLogCallback) arguments[1];
-            arguments[1] = (LogManager.NewLogCallback) (argument, error) -> {
-                later.execute(() -> callback.onNewLog(argument, error));
-                return true;
-            };
+        } else if (method.getName().equals("wait")) {
+            return await((long) arguments[0], (LogManager.NewLogCallback) arguments[1], arguments[2]);
         }
         try {
             return method.invoke(log, arguments);
         } catch (InvocationTargetException e) {
             throw e.getTargetException();
         }
+    }
+
+    private long await(long lastIndex, LogManager.NewLogCallback callback, Object replicator) {
+        if (hasWithheld && lastIndex < log.getLastLogIndex()) {
+            hasWithheld = false;
+            // The log has further entries, so it would call back at once, again and again.
+            LogManager.NewLogCallback delayed = (argument, error) -> {
+                later.execute(() -> callback.onNewLog(argument, error));
+                return true;
+            };
+            return log.wait(lastIndex, delayed, replicator);
+        }
+        long id = log.wait(lastIndex, callback, replicator);
+        synchronized (waits) {
+            waits.put(replicator, new Wait(id, callback));
+        }
+        return id;
+    }
+
+    /**
+     * Ends the waits for new entries. A replicator that must repeat an entry may still wait at the end of the log. If
+     * that entry is withheld, it begins no second wait, and would send nothing until the next write.
+     */
+    private void wakeReplicators() {
+        isWakingDue.set(false);
+        Map<Object, Wait> last;
+        synchronized (waits) {
+            last = new HashMap<>(waits);
+        }
+        last.forEach((replicator, wait) -> {
+            if (log.removeWaiter(wait.id())) {
+                wait.callback().onNewLog(replicator, 0);
+            }
+        });
     }
 
     private @Nullable LogEntry entry(long index) {
@@ -81,6 +129,9 @@ final class ReplicatedLog implements InvocationHandler {
         LargeEntries.Data data = storage.tryLoad(entry.getId(), standIn);
         if (data == null) {
             hasWithheld = true;
+            if (isWakingDue.compareAndSet(false, true)) {
+                later.execute(this::wakeReplicators);
+            }
             return null;
         }
         LogEntry sent = new LogEntry(EntryType.ENTRY_TYPE_DATA);
