@@ -92,11 +92,7 @@ class ReclaimerTest {
 
     private long mostFreedByOneCall(Store store) {
         write(store, 0, LARGE_VALUE_BYTES);
-        for (int i = 0; i < 5 * MIB / LARGE_VALUE_BYTES; i++) {
-            byte[] value = value(i, 1, LARGE_VALUE_BYTES); // The one that stays moves to a value segment.
-            store.write(new WriteBatch().put(key(i), value).put(key(i), value), Durability.MAJORITY);
-        }
-        store.compact();
+        overwrite(store, 1);
         write(store, 2, 4_000); // These values stand in tables.
         store.compact();
         write(store, 3, 4_000);
@@ -121,6 +117,43 @@ class ReclaimerTest {
         }
         assertThat(truncated).contains("log", "table");
         CheckedStore.checkOpenFiles(machine);
+    }
+
+    @Test
+    @Tag("proof")
+    void aValueSegmentIsFreedInStepsToo() {
+        try (Store store = open()) {
+            for (int i = 0; i < 24 * MIB / LARGE_VALUE_BYTES; i++) {
+                byte[] value = value(i, 0, LARGE_VALUE_BYTES); // The one that stays moves to a value segment.
+                store.put(key(i), value);
+                store.put(key(i), value);
+            }
+            Eventually.until("there is a large value segment", () -> {
+                store.compact();
+                return files.disk().paths().stream()
+                        .anyMatch(path -> isValueSegment(path) && files.disk().sizeBytes(path) > 2 * MIB);
+            });
+            List<IoCall> steps = new CopyOnWriteArrayList<>();
+            files.watch(call -> {
+                if (call.kind() == CallKind.TRUNCATE && isValueSegment(call.path())) {
+                    steps.add(call);
+                }
+            });
+
+            store.deleteRange(KeyRange.all());
+            Eventually.until("the value segments are deleted", () -> {
+                store.compact();
+                return files.disk().paths().stream().noneMatch(ReclaimerTest::isValueSegment);
+            });
+            awaitFreed();
+
+            assertThat(steps).anyMatch(call -> call.thread().equals(THREAD));
+            assertThat(files.takeFreedBytesMax()).isEqualTo(2 * MIB);
+        }
+    }
+
+    private static boolean isValueSegment(Path path) {
+        return path.toString().endsWith(".values");
     }
 
     @Test
