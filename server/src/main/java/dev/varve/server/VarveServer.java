@@ -21,6 +21,7 @@ import dev.varve.sharding.Shards;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.memory.Allocator;
 import java.io.IOException;
@@ -251,6 +252,16 @@ public final class VarveServer implements AutoCloseable {
             logger.debug("The store is being replaced", e);
         }
         loops.later(() -> everySecond(loops, served, options, levels), TimeUnit.SECONDS.toMillis(1));
+    }
+
+    /** Keeps the cache of keys and blocks from now on. By default, a server empties it after 15 idle minutes. */
+    public void keepCache() {
+        resources().keepCache();
+    }
+
+    /** The store may be closed while another one replaces it, but all stores of a node have the same resources. */
+    private NodeResources resources() {
+        return store().state().resources();
     }
 
     /** The address of the HTTP port. */

@@ -25,7 +25,7 @@ import java.time.Duration;
  *     asynchronous writes are refused. Small asynchronous writes have a quarter of it beside large ones. 16 MiB
  * @param cacheBytes memory outside the heap for hot keys and blocks of tables, 0 to 1 TiB. Other blocks are read from
  *     the operating system's cache or the disk, and verified and decompressed each time. Do not make this larger than
- *     what is read again and again: the system's cache also holds the values of the log. After about a minute without
+ *     what is read again and again: the system's cache also holds the values of the log. After 15 minutes without
  *     reads and writes, the store empties the cache and returns its memory. The cache and the memtables count against
  *     the JVM's {@code -XX:MaxDirectMemorySize} only if the store cannot call mmap. 64 MiB, or a quarter of the largest
  *     heap if that is less

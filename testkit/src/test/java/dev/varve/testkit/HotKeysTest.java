@@ -124,6 +124,45 @@ class HotKeysTest {
         }
     }
 
+    /** Returns how many of 1,000 hot keys miss the cache after a pause. */
+    private long missesAfter(Store store, Duration pause) {
+        WriteBatch batch = new WriteBatch();
+        for (int i = 0; i < 1_000; i++) {
+            batch.put(bytes("key" + i), KEY);
+        }
+        store.write(batch, Durability.MAJORITY);
+        store.compact();
+        for (int i = 0; i < 1_000; i++) {
+            heat(store, bytes("key" + i));
+        }
+        store.state().resources().look();
+        for (long second = 0; second < pause.toSeconds(); second++) {
+            machine.clock().advance(Duration.ofSeconds(1));
+            store.state().resources().look();
+        }
+        long before = store.state().keyCache().misses();
+        for (int i = 0; i < 1_000; i++) {
+            assertThat(store.get(bytes("key" + i))).isEqualTo(KEY);
+        }
+        return store.state().keyCache().misses() - before;
+    }
+
+    @Test
+    void theCacheOutlastsFiveIdleMinutesButNotSixteen() {
+        try (Store store = open()) {
+            assertThat(missesAfter(store, Duration.ofMinutes(5))).isZero();
+            assertThat(missesAfter(store, Duration.ofMinutes(16))).isEqualTo(1_000);
+        }
+    }
+
+    @Test
+    void aNodeThatWasGrantedItsMemoryKeepsItsCacheForHours() {
+        try (Store store = open()) {
+            store.state().resources().keepCache();
+            assertThat(missesAfter(store, Duration.ofHours(3))).isZero();
+        }
+    }
+
     @Test
     void keysBecomeHotAfterAnEntryThatOnlyLogsTheTime() {
         try (Store store = open()) {

@@ -415,6 +415,9 @@ public final class ServeCommand implements Callable<Integer> {
             }
             // For whatever else ends the process; closing twice does no harm.
             Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().unstarted(server::close));
+            if (memory != null) {
+                server.keepCache();
+            }
             Checkup.ofFileSystem(options, Environment.system())
                     .forEach(risk -> console.say("Warning: " + risk.message() + " " + risk.remedy()));
             for (String line :

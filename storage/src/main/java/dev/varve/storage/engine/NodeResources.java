@@ -60,6 +60,8 @@ public final class NodeResources {
     /** Written under the monitor. */
     private volatile int shardStores;
 
+    private volatile boolean keepsCache;
+
     /**
      * Creates resources that no store uses yet. They own neither threads nor files, and need not be closed.
      *
@@ -178,10 +180,17 @@ public final class NodeResources {
         return sum(StoreUse::requests) + lookups() + sum(StoreUse::valueLoad);
     }
 
-    /** Empties the cache if no store is used. To be called about once a second. */
-    void look() {
-        synchronized (idleCache) {
-            idleCache.look();
+    /** Keeps the cache from now on, however long the node is idle. For a node whose memory an operator has granted. */
+    public void keepCache() {
+        keepsCache = true;
+    }
+
+    /** Empties the cache if no store has been used for long. To be called about once a second. */
+    public void look() {
+        if (!keepsCache) {
+            synchronized (idleCache) {
+                idleCache.look();
+            }
         }
     }
 

@@ -5,14 +5,17 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * Empties the cache of keys and blocks after each minute in which clients have not used the store.
+ * Empties the cache of keys and blocks when clients have not used the store for 15 minutes in a row. A shorter pause
+ * keeps it, so that the next burst of reads does not meet a cold cache.
  *
  * <p>Scans and checks for existence show only as lookups in the cache. Periodic background work makes such lookups,
  * too, so a small number of them does not count as use. Used by one thread.
  */
 public final class IdleCache {
 
-    static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(1);
+    static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(15);
+
+    private static final long MINUTE_NANOS = TimeUnit.MINUTES.toNanos(1);
 
     /** The most lookups in an idle minute. */
     static final long LOOKUPS_MAX = 10_000;
@@ -28,6 +31,9 @@ public final class IdleCache {
     private long startLoad;
     private long startLookups;
 
+    /** When the store was last seen in use, or the cache was last emptied. */
+    private long idleSinceNanos;
+
     /**
      * Starts the first minute.
      *
@@ -41,6 +47,7 @@ public final class IdleCache {
         this.lookups = lookups;
         this.clear = clear;
         this.startNanos = ticker.nanos();
+        this.idleSinceNanos = startNanos;
         this.startLoad = load.getAsLong();
         this.startLookups = lookups.getAsLong();
     }
@@ -50,11 +57,13 @@ public final class IdleCache {
         long now = ticker.nanos();
         long loadNow = load.getAsLong();
         long lookupsNow = lookups.getAsLong();
-        if (loadNow == startLoad && lookupsNow - startLookups <= LOOKUPS_MAX) {
-            if (now - startNanos < IDLE_NANOS) {
-                return;
-            }
+        if (loadNow != startLoad || lookupsNow - startLookups > LOOKUPS_MAX) {
+            idleSinceNanos = now;
+        } else if (now - idleSinceNanos >= IDLE_NANOS) {
+            idleSinceNanos = now;
             clear.run();
+        } else if (now - startNanos < MINUTE_NANOS) {
+            return;
         }
         startNanos = now;
         startLoad = loadNow;

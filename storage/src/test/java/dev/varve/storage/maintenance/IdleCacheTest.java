@@ -22,10 +22,10 @@ class IdleCacheTest {
     }
 
     @Test
-    void oneReadOrWriteKeepsTheCacheForAMinute() {
-        pass(59, 0);
+    void oneReadOrWriteKeepsTheCacheForFifteenMinutes() {
+        pass(899, 0);
         load++;
-        pass(60, 0);
+        pass(900, 0);
         assertThat(clears).isZero();
         pass(1, 0);
         assertThat(clears).isEqualTo(1);
@@ -33,9 +33,19 @@ class IdleCacheTest {
 
     @Test
     void scansKeepTheCacheButAFewBackgroundLookupsDoNot() {
-        pass(300, 1_000);
+        pass(3_000, 1_000);
         assertThat(clears).isZero();
-        pass(180, 100);
+        pass(2_700, 100);
         assertThat(clears).isBetween(2, 3);
+    }
+
+    @Test
+    void oneBusyMinuteOfScansStartsTheWaitAgain() {
+        pass(840, 100);
+        pass(11, 1_000);
+        pass(890, 100);
+        assertThat(clears).isZero();
+        pass(10, 100);
+        assertThat(clears).isEqualTo(1);
     }
 }
