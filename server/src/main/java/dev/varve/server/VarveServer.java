@@ -259,6 +259,23 @@ public final class VarveServer implements AutoCloseable {
         resources().keepCache();
     }
 
+    /**
+     * Lets the JVM collect garbage every ten seconds while this server is idle, so that it returns unused heap. This
+     * sets {@code G1PeriodicGCInterval} for the whole process, unless the user has given that option. Call it once.
+     */
+    public void collectWhenIdle() {
+        IdleCollection collection = IdleCollection.ofThisJvm(resources()::load);
+        if (collection != null) {
+            lookEverySecond(collection);
+        }
+    }
+
+    private void lookEverySecond(IdleCollection collection) {
+        if (collection.look()) {
+            ports.loops().later(() -> lookEverySecond(collection), TimeUnit.SECONDS.toMillis(1));
+        }
+    }
+
     /** The store may be closed while another one replaces it, but all stores of a node have the same resources. */
     private NodeResources resources() {
         return store().state().resources();

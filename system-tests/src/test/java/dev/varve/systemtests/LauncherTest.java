@@ -258,7 +258,9 @@ class LauncherTest {
     /** A JVM does not start if its initial heap exceeds its largest. */
     @Test
     void aServerStartsWithASmallHeapUnlessTheUserSizesIt() throws Exception {
-        assertThat(launch(Map.of(), "server")).contains("-Xms32m", "-XX:G1PeriodicGCInterval=10000");
+        assertThat(launch(Map.of(), "server"))
+                .contains("-Xms32m", "-Dvarve.collect-when-idle=true")
+                .doesNotContain("-XX:G1PeriodicGCInterval=10000");
         assertThat(launch(Map.of("VARVE_JAVA_OPTS", "-Xlog:gc"), "server")).contains("-Xms32m");
         assertThat(launch(Map.of(), "server", "--memory=4g")).doesNotContain("-Xms32m");
         for (String option : List.of("-Xmx24m", "-XX:MaxRAMPercentage=50", "-XX:+UseZGC")) {

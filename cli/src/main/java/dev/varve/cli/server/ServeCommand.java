@@ -429,6 +429,9 @@ public final class ServeCommand implements Callable<Integer> {
             if (inContainer && server.httpAddress().getAddress().isLoopbackAddress()) {
                 console.say(UNREACHABLE_IN_CONTAINER);
             }
+            if (Boolean.getBoolean("varve.collect-when-idle")) {
+                server.collectWhenIdle();
+            }
             stop.join();
             manager.stopping();
             console.say("Stopping: requests in progress may take up to " + shutdownTimeout.toSeconds() + " s.");

@@ -176,7 +176,7 @@ public final class NodeResources {
     }
 
     /** The load of clients on all stores so far, counted in reads. Idle-time work yields to all of them. */
-    long load() {
+    public long load() {
         return sum(StoreUse::requests) + lookups() + sum(StoreUse::valueLoad);
     }
 
