@@ -276,7 +276,7 @@ final class PriorState extends RunMemory {
 
     /** Returns the rows of a key that holds a collection. */
     RowSource rows(Key key) {
-        RowSource stored = new StoredRows(keysWith(key), this);
+        RowSource stored = new StoredRows(keysWith(key), this, !slow);
         if (!key.awaitsTrim) {
             return key.pendingRows == null ? stored : key.pendingRows.over(stored, this);
         }

@@ -54,16 +54,31 @@ final class LocalRedis implements AutoCloseable {
     private final KeyValueService service;
     private final Caller caller;
     private final RedisNode node = new RedisNode();
+    private final AtomicLong poolTasks = new AtomicLong();
     private final AtomicLong writtenRows = new AtomicLong();
 
     LocalRedis(SimulatedEnvironment environment, StoreOptions options) {
+        this(environment, options, true);
+    }
+
+    /** @param countsWrittenRows this takes a listener of rows, for which the store opens all tables ahead */
+    LocalRedis(SimulatedEnvironment environment, StoreOptions options, boolean countsWrittenRows) {
         this.environment = environment;
         this.store = Store.open(Path.of("/data"), options, environment.environment());
-        this.served = new StandaloneStore(store, "a", Thread::startVirtualThread);
+        this.served = new StandaloneStore(store, "a", task -> {
+            poolTasks.incrementAndGet();
+            Thread.startVirtualThread(task);
+        });
         this.service = new KeyValueService(served, new ReadPool(Runnable::run, 10));
         AuditLog audit = new AuditLog(() -> "a", InstantSource.system());
         this.caller =
                 new AccessControl(served, audit, null, false, false).caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
+        if (countsWrittenRows) {
+            countWrittenRows();
+        }
+    }
+
+    private void countWrittenRows() {
         store.state().listenToRows(new RowListener() {
             @Override
             public void entry(long firstRevision) {}
@@ -84,6 +99,11 @@ final class LocalRedis implements AutoCloseable {
     long rows() {
         KeyCacheStats lookups = store.reader().keyCache();
         return lookups.hits() + lookups.misses() + store.state().passedEntries() + writtenRows.get();
+    }
+
+    /** Returns how often writes have needed a thread of the read pool. These threads are virtual. */
+    long poolTasks() {
+        return poolTasks.get();
     }
 
     /** Returns the memory of the counts for ranks. */

@@ -3,6 +3,7 @@ package dev.varve.storage;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
+import dev.varve.storage.io.ScanGuard;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -131,5 +132,11 @@ public final class EarlyKeys implements StoredKeys {
     @Override
     public StoredCursor rows(byte[] from, byte[] to, Order order, boolean readAhead) {
         return reader.newest().rows(from, to, order, readAhead);
+    }
+
+    @Override
+    @SuppressWarnings("exports")
+    public StoredCursor guardedRows(byte[] from, byte[] to, Order order, ScanGuard guard) {
+        return reader.newest().guardedRows(from, to, order, guard);
     }
 }

@@ -86,6 +86,11 @@ sealed class StoreCursor implements StoredCursor permits AssemblingCursor {
     }
 
     @Override
+    public boolean hasValue() {
+        return current().isFetched();
+    }
+
+    @Override
     public boolean isHead() {
         return current().entry().attributes();
     }

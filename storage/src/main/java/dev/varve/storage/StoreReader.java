@@ -13,6 +13,7 @@ import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.KeyCache;
+import dev.varve.storage.io.ScanGuard;
 import dev.varve.storage.versions.RangeReader;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -352,6 +353,18 @@ public final class StoreReader {
     /** Walks all keys or rows of a range as of a registered revision. */
     StoredCursor walk(int keyspace, KeyRange range, Order order, long revision, boolean readAhead, Expired expired) {
         RangeReader entries = entries(keyspace, range, order, revision, readAhead, expired);
+        return cursor(keyspace, entries, revision);
+    }
+
+    /** See {@link StoredKeys#guardedRows}. */
+    StoredCursor guardedRows(KeyRange range, Order order, ScanGuard guard) {
+        try (StoreSnapshot now = register(NONE)) {
+            RangeReader entries = entries(Frames.ROWS, range, order, now.revision(), false, NONE);
+            return cursor(Frames.ROWS, entries.guardedBy(guard), now.revision());
+        }
+    }
+
+    private StoredCursor cursor(int keyspace, RangeReader entries, long revision) {
         return new StoreCursor(
                 keyspace == Frames.ROWS ? entries.startingSmall() : entries,
                 item -> item.isFetched() ? item.value() : value(keyspace, item.key(), revision),

@@ -13,4 +13,9 @@ public interface StoredCursor extends Cursor {
 
     /** The length of the current value in bytes. Does not read the value. */
     int valueLength();
+
+    /** True if {@link #value} returns without reading. */
+    default boolean hasValue() {
+        return false;
+    }
 }

@@ -2,6 +2,7 @@ package dev.varve.storage;
 
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
+import dev.varve.storage.io.ScanGuard;
 import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -72,6 +73,13 @@ final class StoredKeyReader implements StoredKeys {
     @Override
     public StoredCursor rows(byte[] from, byte[] to, Order order, boolean readAhead) {
         return walk(Frames.ROWS, new KeyRange(from, to), order, readAhead);
+    }
+
+    @Override
+    public StoredCursor guardedRows(byte[] from, byte[] to, Order order, ScanGuard guard) {
+        return snapshot == null
+                ? reader.guardedRows(new KeyRange(from, to), order, guard)
+                : StoredKeys.super.guardedRows(from, to, order, guard);
     }
 
     private StoredCursor walk(int keyspace, KeyRange range, Order order, boolean readAhead) {

@@ -1,5 +1,6 @@
 package dev.varve.storage;
 
+import dev.varve.storage.io.ScanGuard;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -56,4 +57,14 @@ public interface StoredKeys {
 
     /** Walks the rows from one key (inclusive) to another (exclusive); see {@link #keys}. */
     StoredCursor rows(byte[] from, byte[] to, Order order, boolean readAhead);
+
+    /**
+     * Walks rows on a thread that must not wait. The guard covers the moves of the cursor, but not the reading of a
+     * value that the cursor does not {@linkplain StoredCursor#hasValue have}.
+     */
+    @SuppressWarnings("exports")
+    default StoredCursor guardedRows(byte[] from, byte[] to, Order order, ScanGuard guard) {
+        guard.beforeDisk();
+        return rows(from, to, order, false);
+    }
 }

@@ -4,15 +4,24 @@ import dev.varve.storage.Order;
 import dev.varve.storage.Stored;
 import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
+import dev.varve.storage.io.ScanGuard;
 import dev.varve.storage.memory.Allocator;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The committed rows. A single row is read from memory if it is there. A scan always needs a thread. The index knows
- * the length of each row, so a large one is charged before it is read.
+ * The committed rows. A single row is read from memory if it is there. The index knows the length of each row, so a
+ * large one is charged before it is read.
+ *
+ * @param scansInMemory true for the quick run of a write. Its scans go on while their rows are in memory and its steps
+ *     last. Any other scan needs a thread
  */
-public record StoredRows(StoredKeys keys, ReadCosts costs) implements RowSource {
+public record StoredRows(StoredKeys keys, ReadCosts costs, boolean scansInMemory) implements RowSource {
+
+    /** Creates rows whose scans need a thread. */
+    public StoredRows(StoredKeys keys, ReadCosts costs) {
+        this(keys, costs, false);
+    }
 
     @Override
     public @Nullable Stored row(byte[] rowKey, boolean withValue) {
@@ -39,8 +48,12 @@ public record StoredRows(StoredKeys keys, ReadCosts costs) implements RowSource 
 
     @Override
     public boolean scan(byte[] from, byte[] to, boolean descending, Visitor visitor) {
+        Order order = descending ? Order.DESCENDING : Order.ASCENDING;
+        if (scansInMemory) {
+            return scanInMemory(from, to, order, visitor);
+        }
         costs.needThread();
-        try (StoredCursor cursor = keys.rows(from, to, descending ? Order.DESCENDING : Order.ASCENDING, false)) {
+        try (StoredCursor cursor = keys.rows(from, to, order, false)) {
             Supplier<byte[]> value = () -> value(cursor);
             while (next(cursor, costs)) {
                 if (!visitor.visit(cursor.key(), cursor.valueLength(), value)) {
@@ -48,6 +61,45 @@ public record StoredRows(StoredKeys keys, ReadCosts costs) implements RowSource 
                 }
             }
             return true;
+        }
+    }
+
+    private boolean scanInMemory(byte[] from, byte[] to, Order order, Visitor visitor) {
+        try (StoredCursor cursor = keys.guardedRows(from, to, order, new Guard(costs))) {
+            Supplier<byte[]> value = () -> valueInMemory(cursor);
+            while (cursor.next()) {
+                if (!visitor.visit(cursor.key(), cursor.valueLength(), value)) {
+                    return false;
+                }
+            }
+            return true;
+        }
+    }
+
+    /** The lookup reads a newer state than the cursor. So its value counts only if the row is still the same. */
+    private byte[] valueInMemory(StoredCursor cursor) {
+        if (cursor.hasValue()) {
+            return cursor.value();
+        }
+        Stored row = keys.row(cursor.key(), Integer.MAX_VALUE, true);
+        byte[] value = row == null || row.isCold() || row.revision() != cursor.revision() ? null : row.value();
+        return value != null ? value : value(cursor);
+    }
+
+    private record Guard(ReadCosts costs) implements ScanGuard {
+        @Override
+        public boolean avoidsDisk() {
+            return true;
+        }
+
+        @Override
+        public void beforeDisk() {
+            costs.needThread();
+        }
+
+        @Override
+        public void spend(int steps) {
+            costs.spend(steps, 0);
         }
     }
 

@@ -23,7 +23,7 @@ public record ChunkedString(Rows rows) {
     private static final int FIELDS_BYTES = Long.BYTES + 1;
     private static final int SHIFT_MAX = 16;
 
-    /** A read looks up at most this many chunks one by one. Unlike a cursor, that needs no thread of the read pool. */
+    /** A read looks up at most this many chunks one by one. A cursor would take it to a thread of the read pool. */
     private static final int LOOKUPS_MAX = 16;
 
     private static final byte[] NOTHING = {};

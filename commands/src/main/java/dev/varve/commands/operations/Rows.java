@@ -69,7 +69,8 @@ public interface Rows {
 
     /**
      * Visits the rows from one suffix (inclusive) to another (exclusive). The visitor may read rows, but not change
-     * this collection. In a large collection this needs a thread of the read pool, unlike the methods for one row.
+     * this collection. In a large collection this needs a thread of the read pool, unless a write scans a few rows
+     * that are in memory.
      */
     void scan(byte[] from, byte[] to, boolean descending, Visitor visitor);
 

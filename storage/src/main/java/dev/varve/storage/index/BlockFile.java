@@ -4,6 +4,7 @@ import dev.varve.storage.format.BlockBuilder;
 import dev.varve.storage.format.BlockHandle;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.FileName;
+import dev.varve.storage.io.ScanGuard;
 import dev.varve.storage.io.StoreFile;
 import java.io.Closeable;
 import java.io.IOException;
@@ -23,6 +24,9 @@ import org.jspecify.annotations.Nullable;
  */
 record BlockFile(StoreFile file, FileName name, long sizeBytes, BlockCache cache, long number, CacheDemand.Share share)
         implements Closeable {
+
+    /** Reading, verifying and decompressing this many bytes of a block is one step of a {@link ScanGuard}. */
+    private static final int LOADED_BYTES_A_STEP = 256;
 
     /** Like {@link StoreFile#read}, but reports a read error as damage. */
     int read(ByteBuffer target, long offset) throws IOException {
@@ -65,7 +69,8 @@ record BlockFile(StoreFile file, FileName name, long sizeBytes, BlockCache cache
     }
 
     /** A copy of a block from the cache or the file; in {@code target} if that is large enough. */
-    ByteBuffer copy(long offset, int length, ByteBuffer target) throws IOException {
+    ByteBuffer copy(long offset, int length, ByteBuffer target, ScanGuard guard) throws IOException {
+        guard.spend(1);
         long ticket;
         while ((ticket = cache.find(number, offset)) != BlockCache.NONE) {
             ByteBuffer copy = fitting(target, BlockCache.FRAME_BYTES);
@@ -79,8 +84,13 @@ record BlockFile(StoreFile file, FileName name, long sizeBytes, BlockCache cache
                 }
             }
         }
+        guard.spend(length / LOADED_BYTES_A_STEP);
         ByteBuffer stored = ByteBuffer.allocate(length).order(ByteOrder.LITTLE_ENDIAN);
-        ByteBuffer block = load(offset, length, stored, target, false);
+        ByteBuffer block = guard.avoidsDisk() ? load(offset, length, stored, target, true) : null;
+        if (block == null) {
+            guard.beforeDisk();
+            block = load(offset, length, stored, target, false);
+        }
         if (block == null) {
             throw new IllegalStateException("a blocking read returned no block");
         }

@@ -1,6 +1,7 @@
 package dev.varve.storage.index;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.varve.storage.io.ScanGuard;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -63,9 +64,13 @@ public final class DeletedStretches {
             return Arrays.compareUnsigned(low, to) <= 0 && Arrays.compareUnsigned(from, high) <= 0;
         }
 
+        boolean isWorthAdvancing(int laterArrivals) {
+            return laterArrivals - arrivals <= ARRIVALS_FOR_EACH_KEY * deletedKeys;
+        }
+
         /** Moves to a later revision. Returns false if the stretch is not worth that. */
         boolean advance(long laterRevision, int laterArrivals) {
-            if (laterArrivals - arrivals > ARRIVALS_FOR_EACH_KEY * deletedKeys) {
+            if (!isWorthAdvancing(laterArrivals)) {
                 return false;
             }
             for (; arrivals < laterArrivals && listedBytes <= PUT_BYTES_MAX; arrivals++) {
@@ -134,10 +139,11 @@ public final class DeletedStretches {
      * @param key the last deleted key
      * @param revision the visible revision that the cursor reads
      * @param reports the number of the cursor's reports, this one included
+     * @param guard is told of the work before anything changes
      * @return the new start of an ascending range, or the new exclusive end of a descending one; null to go on
      */
     public synchronized byte @Nullable [] skip(
-            byte @Nullable [] earlier, byte[] key, boolean ascending, long revision, long reports) {
+            byte @Nullable [] earlier, byte[] key, boolean ascending, long revision, long reports, ScanGuard guard) {
         Stretch around = stretchWith(key);
         if (earlier == null && around == null) {
             return null;
@@ -151,9 +157,18 @@ public final class DeletedStretches {
         } else if (around != null && around.revision > revision) {
             // Each report looks at the later arrivals again. Together they must cost less than passing the stretch.
             boolean pays = (around.arrivals - arrivals) * reports <= ARRIVALS_FOR_EACH_KEY * around.deletedKeys;
-            return pays && memtable.hasEachChangeAfter(revision) ? around.borderAfter(key, ascending, arrivals) : null;
+            if (!pays || !memtable.hasEachChangeAfter(revision)) {
+                return null;
+            }
+            guard.spend((around.arrivals - arrivals) / ARRIVALS_FOR_EACH_KEY);
+            return around.borderAfter(key, ascending, arrivals);
         } else if (hasNewer(low, high, revision)) {
             return null;
+        }
+        for (Stretch known : stretches) {
+            if (known.overlaps(low, high) && known.isWorthAdvancing(arrivals)) {
+                guard.spend((arrivals - known.arrivals) / ARRIVALS_FOR_EACH_KEY);
+            }
         }
         Stretch joined = earlier == null ? null : new Stretch(low, high, revision, arrivals);
         for (int i = stretches.size() - 1; i >= 0; i--) {

@@ -4,6 +4,7 @@ import dev.varve.storage.format.BlockBuilder;
 import dev.varve.storage.format.BlockCursor;
 import dev.varve.storage.format.BlockHandle;
 import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.io.ScanGuard;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -19,6 +20,7 @@ final class IndexPath {
     private static final long NONE = -1;
 
     private OpenTable table;
+    private final ScanGuard guard;
     private final BlockCursor[] levels;
     private final ByteBuffer[] copies;
 
@@ -29,7 +31,12 @@ final class IndexPath {
     private @Nullable BlockHandle data;
 
     IndexPath(OpenTable table) {
+        this(table, ScanGuard.NONE);
+    }
+
+    IndexPath(OpenTable table, ScanGuard guard) {
         this.table = table;
+        this.guard = guard;
         this.levels = new BlockCursor[table.footer().indexLevels()];
         this.copies = new ByteBuffer[levels.length];
         this.offsets = new long[levels.length];
@@ -75,7 +82,8 @@ final class IndexPath {
     private BlockCursor open(int level, BlockHandle handle) throws IOException {
         if (offsets[level] != handle.offset()) {
             offsets[level] = NONE;
-            levels[level].reset(table.blocks().copy(handle.offset(), handle.length(), copies[level]), handle.offset());
+            levels[level].reset(
+                    table.blocks().copy(handle.offset(), handle.length(), copies[level], guard), handle.offset());
             offsets[level] = handle.offset();
         }
         return levels[level];

@@ -222,6 +222,11 @@ public final class Memtable {
         }
     }
 
+    /** The number of entries that the next seek of a cursor has to sort first. */
+    public int entriesToSort() {
+        return ordered ? 0 : unlinked();
+    }
+
     /** The number of nodes that the next cursor has to link. */
     int unlinked() {
         return entries() - list.linked();

@@ -6,6 +6,7 @@ import dev.varve.storage.format.BlockHandle;
 import dev.varve.storage.format.CorruptionException;
 import dev.varve.storage.format.UnsupportedVersionException;
 import dev.varve.storage.io.ObjectPool;
+import dev.varve.storage.io.ScanGuard;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -22,6 +23,7 @@ final class TableCursor implements IndexCursor {
     private OpenTable table;
     private final @Nullable ReadAhead readAhead;
     private final @Nullable Stride stride;
+    private final ScanGuard guard;
     private final BlockCursor data;
     private ByteBuffer copy = ByteBuffer.allocate(BlockCache.FRAME_BYTES + BlockBuilder.TRAILER_BYTES)
             .order(ByteOrder.LITTLE_ENDIAN);
@@ -34,14 +36,22 @@ final class TableCursor implements IndexCursor {
     private boolean positioned;
     private long revision;
 
-    /** @param readAhead reads the data blocks, or null to read them through the cache */
-    TableCursor(OpenTable table, @Nullable ReadAhead readAhead) {
-        this(table, readAhead, null);
+    /** Creates a cursor that reads through the cache. */
+    TableCursor(OpenTable table, ScanGuard guard) {
+        this(table, null, null, guard);
     }
 
-    /** @param stride skips blocks when the cursor moves forward; null to read all */
-    TableCursor(OpenTable table, @Nullable ReadAhead readAhead, @Nullable Stride stride) {
+    /**
+     * @param readAhead reads the data blocks
+     * @param stride skips blocks when the cursor moves forward; null to read all
+     */
+    TableCursor(OpenTable table, ReadAhead readAhead, @Nullable Stride stride) {
+        this(table, readAhead, stride, ScanGuard.NONE);
+    }
+
+    private TableCursor(OpenTable table, @Nullable ReadAhead readAhead, @Nullable Stride stride, ScanGuard guard) {
         this.table = table;
+        this.guard = guard;
         this.stride = stride;
         this.readAhead = readAhead;
         this.data = new BlockCursor(table.blocks().name());
@@ -64,7 +74,7 @@ final class TableCursor implements IndexCursor {
         if (readAhead != null) {
             block = readAhead.block(offset, length);
         } else {
-            block = table.blocks().copy(offset, length, copy);
+            block = table.blocks().copy(offset, length, copy, guard);
             copy = block;
         }
         data.reset(block, offset);
@@ -79,7 +89,7 @@ final class TableCursor implements IndexCursor {
     private IndexPath path() {
         IndexPath made = path;
         if (made == null) {
-            made = new IndexPath(table);
+            made = new IndexPath(table, guard);
             path = made;
         }
         return made;
@@ -103,7 +113,13 @@ final class TableCursor implements IndexCursor {
         ObjectPool<BlockAccess> pool = table.blocks().cache().access();
         BlockAccess access = pool.take();
         try {
-            if (!access.descend(table, indexKey, indexKey.length, false)) {
+            guard.spend(table.footer().indexLevels());
+            boolean hasBlock = access.descend(table, indexKey, indexKey.length, guard.avoidsDisk());
+            if (access.isCold()) {
+                guard.beforeDisk();
+                hasBlock = access.descend(table, indexKey, indexKey.length, false);
+            }
+            if (!hasBlock) {
                 return false;
             }
             openData(access.dataOffset(), access.dataLength());

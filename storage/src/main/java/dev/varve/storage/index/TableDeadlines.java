@@ -3,6 +3,7 @@ package dev.varve.storage.index;
 import dev.varve.storage.format.BlockCursor;
 import dev.varve.storage.format.BlockHandle;
 import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.io.ScanGuard;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -271,7 +272,7 @@ final class TableDeadlines implements DeadlineSource {
         }
 
         private void open(BlockHandle block) throws IOException {
-            leaf.reset(file.copy(block.offset(), block.length(), leafCopy), block.offset());
+            leaf.reset(file.copy(block.offset(), block.length(), leafCopy, ScanGuard.NONE), block.offset());
         }
 
         /** Returns the block at the end of a tree that has the first key from one on, or null. */
@@ -332,7 +333,7 @@ final class TableDeadlines implements DeadlineSource {
                 file.check(block.offset(), block.length(), tree.footer().root().offset());
                 if (block.offset() != dataOffset) {
                     dataOffset = 0;
-                    data.reset(file.copy(block.offset(), block.length(), dataCopy), block.offset());
+                    data.reset(file.copy(block.offset(), block.length(), dataCopy, ScanGuard.NONE), block.offset());
                     dataOffset = block.offset();
                 }
                 boolean found = data.moveToRestart(DeadlineRecords.restart(record));

@@ -10,6 +10,7 @@ import dev.varve.storage.format.StoreId;
 import dev.varve.storage.format.TableFooter;
 import dev.varve.storage.format.UnsupportedVersionException;
 import dev.varve.storage.io.FileSystem;
+import dev.varve.storage.io.ScanGuard;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.log.SegmentSet;
 import java.io.Closeable;
@@ -120,6 +121,13 @@ public final class TableReader implements Closeable {
         } catch (IOException e) {
             // The next reader tries again, and reports the failure.
         }
+    }
+
+    private OpenTable load(ScanGuard guard) throws IOException {
+        if (loaded == null) {
+            guard.beforeDisk();
+        }
+        return load();
     }
 
     private OpenTable load() throws IOException {
@@ -386,7 +394,7 @@ public final class TableReader implements Closeable {
     }
 
     private static IndexCursor cursor(OpenTable table) {
-        return new TableCursor(table, null);
+        return new TableCursor(table, ScanGuard.NONE);
     }
 
     /** The range tombstones. Reads nothing if the manifest says that there are none. */
@@ -407,14 +415,15 @@ public final class TableReader implements Closeable {
      * @param tombstone revision of the newest range tombstone of the stretch
      * @return true if it hides all entries of this table in the stretch
      */
-    public boolean hides(Stretch stretch, byte[] key, int length, long tombstone) throws IOException {
+    public boolean hides(Stretch stretch, byte[] key, int length, long tombstone, ScanGuard guard) throws IOException {
         return tombstone > info.maxRevision()
-                || (tombstone >= info.minRevision() && revisionGroups().narrow(stretch, key, length, tombstone));
+                || (tombstone >= info.minRevision() && revisionGroups(guard).narrow(stretch, key, length, tombstone));
     }
 
-    private RevisionGroups revisionGroups() throws IOException {
+    private RevisionGroups revisionGroups(ScanGuard guard) throws IOException {
         RevisionGroups groups = revisionGroups;
         if (groups == null) {
+            guard.beforeDisk();
             OpenTable table = load();
             BlockHandle handle = table.revisions();
             groups = handle == null
@@ -430,20 +439,20 @@ public final class TableReader implements Closeable {
         return cursor(load());
     }
 
-    /** Like {@link #cursor()}, but reuses {@code spare} if possible. */
-    public IndexCursor cursor(@Nullable IndexCursor spare) throws IOException {
-        OpenTable table = load();
+    /** Like {@link #cursor()}, but reuses {@code spare} if possible, which must have the same guard. */
+    public IndexCursor cursor(@Nullable IndexCursor spare, ScanGuard guard) throws IOException {
+        OpenTable table = load(guard);
         if (spare instanceof TableCursor cursor) {
             cursor.moveTo(table);
             return cursor;
         }
-        return cursor(table);
+        return new TableCursor(table, guard);
     }
 
     /** A cursor for reading the whole table once. It reads large pieces of the file, past the cache. */
     public IndexCursor sequentialCursor() throws IOException {
         OpenTable table = load();
-        return new TableCursor(table, new ReadAhead(table.blocks()));
+        return new TableCursor(table, new ReadAhead(table.blocks()), null);
     }
 
     /** A forward cursor that reads only the blocks that a stride chooses, past the cache. */
@@ -498,7 +507,7 @@ public final class TableReader implements Closeable {
                     0,
                     "it has " + count + " entries instead of " + load().footer().entries());
         }
-        revisionGroups();
+        revisionGroups(ScanGuard.NONE);
         deadlines.verify();
         progress.accept(info.sizeBytes() - count / VERIFY_STEP * VERIFY_STEP * bytesPerEntry);
     }

@@ -6,6 +6,7 @@ import dev.varve.storage.index.RangeTombstones;
 import dev.varve.storage.index.Stretch;
 import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
+import dev.varve.storage.io.ScanGuard;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -73,7 +74,11 @@ public final class RangeCover {
 
     /** Creates an object that finds the range tombstones of successive keys, as of a revision. */
     Walk walk(long maxRevision) {
-        return new Walk(maxRevision);
+        return walk(maxRevision, ScanGuard.NONE);
+    }
+
+    Walk walk(long maxRevision, ScanGuard guard) {
+        return new Walk(maxRevision, guard);
     }
 
     /**
@@ -82,11 +87,13 @@ public final class RangeCover {
      */
     final class Walk {
 
+        final ScanGuard guard;
         private final long maxRevision;
         private final Stretch stretch = new Stretch();
         private boolean known;
 
-        private Walk(long maxRevision) {
+        private Walk(long maxRevision, ScanGuard guard) {
+            this.guard = guard;
             this.maxRevision = maxRevision;
         }
 
@@ -94,7 +101,7 @@ public final class RangeCover {
         long covering(byte[] key, int length) throws IOException {
             if (!known || !stretch.contains(key, length)) {
                 known = false;
-                find(stretch, key, length, maxRevision);
+                find(stretch, key, length, maxRevision, guard);
                 known = true;
             }
             return stretch.revision();
@@ -111,7 +118,8 @@ public final class RangeCover {
         }
     }
 
-    private void find(Stretch stretch, byte[] key, int length, long maxRevision) throws IOException {
+    private void find(Stretch stretch, byte[] key, int length, long maxRevision, ScanGuard guard) throws IOException {
+        guard.spend(1);
         stretch.reset();
         for (Memtable memtable : memtables) {
             memtable.rangeTombstones().narrow(stretch, key, length, maxRevision);
@@ -122,6 +130,9 @@ public final class RangeCover {
             TableReader before = behind == 0 ? null : run.get(behind - 1);
             byte[] next = behind == run.size() ? null : run.get(behind).info().smallestKey();
             if (before != null && Arrays.compareUnsigned(before.info().largestKey(), indexKey) >= 0) {
+                if (before.residentRangeTombstones() == null) {
+                    guard.beforeDisk();
+                }
                 before.rangeTombstones().narrow(stretch, key, length, maxRevision);
                 stretch.narrow(before.info().smallestKey(), next);
             } else {

@@ -6,6 +6,7 @@ import dev.varve.storage.index.IndexCursor;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.index.Memtable;
+import dev.varve.storage.io.ScanGuard;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -42,6 +43,9 @@ public final class RangeReader implements Closeable {
     /** After so many deleted keys in a row, a reader may ask whether they belong to a known stretch. */
     private static final int EARLY_REPORT_KEYS = 2;
 
+    /** Sorting this many entries of a memtable is one step of a {@link ScanGuard}. */
+    private static final int SORTED_ENTRIES_A_STEP = 4;
+
     private final VersionSet versions;
     private final Values values;
     private final boolean ascending;
@@ -75,6 +79,7 @@ public final class RangeReader implements Closeable {
     private int chunkEntries;
     private Predicate<RangeItem> expired = item -> false;
     private Consumer<IOException> onFailure = failure -> {};
+    private ScanGuard guard = ScanGuard.NONE;
     private int headBytesMax = Integer.MAX_VALUE;
 
     /** The deletes in the active memtable that count toward {@link #UNFLUSHED_DELETES_MAX}. */
@@ -145,6 +150,12 @@ public final class RangeReader implements Closeable {
     /** Skips the entries whose values have attributes, and more than this many bytes. */
     public RangeReader withoutHeadsAbove(int bytes) {
         headBytesMax = bytes;
+        return this;
+    }
+
+    /** Reports all work on the index to a guard. For readers that fetch no values. */
+    public RangeReader guardedBy(ScanGuard wanted) {
+        guard = wanted;
         return this;
     }
 
@@ -278,7 +289,8 @@ public final class RangeReader implements Closeable {
     }
 
     private void walk(Version version) throws IOException {
-        ranges = version.ranges().isEmpty() ? null : version.ranges().walk(revision);
+        ranges = version.ranges().isEmpty() ? null : version.ranges().walk(revision, guard);
+        guard.spend(1 + entriesToSort(version) / SORTED_ENTRIES_A_STEP);
         RangeWalk parked = versions.resume(version);
         VersionCursor cursor = parked.cursor();
         int next = chunks + 1;
@@ -289,15 +301,27 @@ public final class RangeReader implements Closeable {
                 selective = ranges != null;
                 cursor = cursor(version);
             }
+            cursor.guardedBy(guard);
             found = cursor.seek(start, end, ascending, revision);
             if (!isOfSystem()) {
                 version.active().keepOrdered();
             }
+        } else {
+            cursor.guardedBy(guard);
         }
         deletedInARow = 0;
         reported = null;
         exhausted = !(ascending ? fillAscending(version, cursor, found) : fillDescending(version, cursor, found));
+        cursor.guardedBy(ScanGuard.NONE);
         versions.park(new RangeWalk(this, next, version, cursor, selective));
+    }
+
+    private static int entriesToSort(Version version) {
+        int entries = version.active().entriesToSort();
+        for (int i = 0; i < version.frozen().size(); i++) {
+            entries += version.frozen().get(i).memtable().entriesToSort();
+        }
+        return entries;
     }
 
     /**
@@ -332,7 +356,9 @@ public final class RangeReader implements Closeable {
         RangeCover cover = version.ranges();
         return new VersionCursor(
                 version,
-                ranges == null ? VersionCursor.REUSING : table -> new UncoveredCursor(table, cover.walk(revision)));
+                ranges == null
+                        ? VersionCursor::reusing
+                        : relay -> table -> new UncoveredCursor(table, cover.walk(revision, relay)));
     }
 
     private void goOnBehind(byte[] indexKey) {
@@ -349,6 +375,7 @@ public final class RangeReader implements Closeable {
         int bytes = 0;
         lastLength = -1;
         for (boolean found = first; found; found = advance(version, all)) {
+            guard.spend(1);
             byte[] key = cursor.keyBytes();
             int length = cursor.keyLength();
             if (end != null && Arrays.compareUnsigned(key, 0, length, end, 0, end.length) >= 0) {
@@ -384,7 +411,7 @@ public final class RangeReader implements Closeable {
 
     /** Reports the deleted keys up to a key. Returns the border to which the cursor may skip, or null. */
     private byte @Nullable [] skip(Version version, byte[] key) {
-        byte[] border = version.active().deletedStretches().skip(reported, key, ascending, revision, ++reports);
+        byte[] border = version.active().deletedStretches().skip(reported, key, ascending, revision, ++reports, guard);
         reported = key;
         reportsEarly = border != null;
         deletedInARow = 0;
@@ -416,6 +443,7 @@ public final class RangeReader implements Closeable {
             IndexEntry newest = null;
             Memtable unflushed = null;
             while (found && Arrays.equals(key, 0, key.length, cursor.keyBytes(), 0, cursor.keyLength())) {
+                guard.spend(1);
                 if (cursor.revision() <= revision) {
                     newest = cursor.entry();
                     unflushed = all.activeSource();
@@ -488,6 +516,7 @@ public final class RangeReader implements Closeable {
     public void close() {
         if (!closed) {
             closed = true;
+            guard = ScanGuard.NONE; // A parked cursor may still refer to this reader.
             lengths.ended(read - (chunk.size() - given));
             chunk.clear();
             snapshots.release(revision);

@@ -31,7 +31,7 @@ final class UncoveredCursor implements IndexCursor {
     private boolean isHidden;
 
     UncoveredCursor(TableReader table, RangeCover.Walk ranges) {
-        this(table, ranges, VersionCursor.REUSING);
+        this(table, ranges, VersionCursor.reusing(ranges.guard));
     }
 
     UncoveredCursor(TableReader table, RangeCover.Walk ranges, LevelCursor.Opener opener) {
@@ -56,7 +56,7 @@ final class UncoveredCursor implements IndexCursor {
             long tombstone = ranges.covering(key, length);
             stretch.reset();
             stretch.narrow(ranges.from(), ranges.to());
-            isHidden = tombstone > 0 && table.hides(stretch, key, length, tombstone);
+            isHidden = tombstone > 0 && table.hides(stretch, key, length, tombstone, ranges.guard);
             isKnown = true;
         }
         return isHidden;

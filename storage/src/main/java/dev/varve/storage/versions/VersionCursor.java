@@ -5,44 +5,72 @@ import dev.varve.storage.index.LevelCursor;
 import dev.varve.storage.index.Memtable;
 import dev.varve.storage.index.MergingCursor;
 import dev.varve.storage.index.TableReader;
+import dev.varve.storage.io.ScanGuard;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Iterates over the entries of all memtables and tables of a version. Creating one is expensive, since each source has
- * a buffer for its current block. So later ranges reuse it. Not thread-safe.
+ * a buffer for its current block. So later ranges reuse it.
+ *
+ * <p>The sources report to this object, which passes the calls on to the guard of the present reader. Not thread-safe.
  */
-final class VersionCursor {
-
-    /** Reuses a cursor for the next table. */
-    static final LevelCursor.Opener REUSING = new LevelCursor.Opener() {
-        @Override
-        public IndexCursor open(TableReader table) throws IOException {
-            return table.cursor();
-        }
-
-        @Override
-        public IndexCursor open(TableReader table, @Nullable IndexCursor spare) throws IOException {
-            return table.cursor(spare);
-        }
-    };
+final class VersionCursor implements ScanGuard {
 
     private final Memtable active;
     private final List<LevelCursor> runs;
     private final IndexCursor entries;
     private long revision;
 
-    /** @param opener creates the cursors over tables */
-    VersionCursor(Version version, LevelCursor.Opener opener) {
+    private ScanGuard guard = ScanGuard.NONE;
+
+    /** @param opener returns what creates the cursors over tables, with the given guard */
+    VersionCursor(Version version, Function<ScanGuard, LevelCursor.Opener> opener) {
         this.active = version.active();
-        this.runs = version.tables().cursors(opener);
+        this.runs = version.tables().cursors(opener.apply(this));
         List<IndexCursor> sources = new ArrayList<>();
         sources.add(active.cursor(() -> revision));
         version.frozen().forEach(frozen -> sources.add(frozen.memtable().cursor(() -> revision)));
         sources.addAll(runs);
         this.entries = sources.size() == 1 ? sources.getFirst() : new MergingCursor(sources);
+    }
+
+    /** Returns an opener that reuses a cursor for the next table. */
+    static LevelCursor.Opener reusing(ScanGuard guard) {
+        return new LevelCursor.Opener() {
+            @Override
+            public IndexCursor open(TableReader table) throws IOException {
+                return open(table, null);
+            }
+
+            @Override
+            public IndexCursor open(TableReader table, @Nullable IndexCursor spare) throws IOException {
+                return table.cursor(spare, guard);
+            }
+        };
+    }
+
+    /** Sets the guard of the present reader. */
+    void guardedBy(ScanGuard next) {
+        guard = next;
+    }
+
+    @Override
+    public boolean avoidsDisk() {
+        return guard.avoidsDisk();
+    }
+
+    @Override
+    public void beforeDisk() {
+        guard.beforeDisk();
+    }
+
+    @Override
+    public void spend(int steps) {
+        guard.spend(steps);
     }
 
     /**

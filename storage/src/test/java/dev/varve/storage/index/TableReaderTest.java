@@ -12,6 +12,7 @@ import dev.varve.storage.format.FileName;
 import dev.varve.storage.format.StoreId;
 import dev.varve.storage.format.TableFooter;
 import dev.varve.storage.io.DiskFileSystem;
+import dev.varve.storage.io.ScanGuard;
 import dev.varve.storage.io.StoreFile;
 import dev.varve.storage.log.LogPosition;
 import dev.varve.storage.log.SegmentSet;
@@ -250,7 +251,7 @@ class TableReaderTest {
         for (int i = 0; i < 400; i++) {
             int which = random.nextInt(tables.size());
             List<Row> rows = contents.get(which);
-            cursor = tables.get(which).cursor(cursor);
+            cursor = tables.get(which).cursor(cursor, ScanGuard.NONE);
             assertThatThrownBy(cursor::keyBytes).isInstanceOf(IllegalStateException.class);
             int at = random.nextInt(rows.size());
             boolean ascending = random.nextBoolean();

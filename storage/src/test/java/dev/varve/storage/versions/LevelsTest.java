@@ -178,7 +178,7 @@ class LevelsTest {
     @Test
     void oneCursorWalksOneRangeAfterTheOther() throws IOException {
         Levels levels = levels();
-        VersionCursor cursor = new VersionCursor(new Version(memtable(), List.of(), levels), VersionCursor.REUSING);
+        VersionCursor cursor = new VersionCursor(new Version(memtable(), List.of(), levels), VersionCursor::reusing);
         Random random = new Random(7);
         for (int i = 0; i < 500; i++) {
             String start = random.nextInt(4) == 0 ? null : String.valueOf((char) ('a' + random.nextInt(9)));

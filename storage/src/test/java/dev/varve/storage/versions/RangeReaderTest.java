@@ -278,7 +278,7 @@ class RangeReaderTest {
         for (int revision = 1; revision <= 10_000; revision++) {
             put("b", revision, "v");
         }
-        VersionCursor all = new VersionCursor(versions.current(), VersionCursor.REUSING);
+        VersionCursor all = new VersionCursor(versions.current(), VersionCursor::reusing);
         IndexCursor cursor = all.entries();
         List<Long> visited = new ArrayList<>();
         for (boolean found = all.seek(null, null, ascending, 5_000);
