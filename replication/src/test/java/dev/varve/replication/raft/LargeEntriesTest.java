@@ -136,7 +136,10 @@ class LargeEntriesTest {
             Eventually.until("it holds nothing", () -> held(leader) == 0);
 
             cluster.start(followers.getFirst());
-            put(cluster.leader(), 4).get();
+            // The leader has had no majority for a while, so it may step down at this moment.
+            Eventually.until("a leader commits", () -> put(cluster.leader(), 4)
+                    .handle((_, failure) -> failure == null)
+                    .join());
             cluster.start(followers.getLast());
 
             assertSameAndNothingHeld(cluster);
