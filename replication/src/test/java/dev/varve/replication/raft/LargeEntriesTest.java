@@ -137,9 +137,11 @@ class LargeEntriesTest {
 
             cluster.start(followers.getFirst());
             // The leader has had no majority for a while, so it may step down at this moment.
-            Eventually.until("a leader commits", () -> put(cluster.leader(), 4)
-                    .handle((_, failure) -> failure == null)
-                    .join());
+            Eventually.until(
+                    "a leader commits",
+                    () -> put(cluster.leader(), 4)
+                            .handle((_, failure) -> failure == null)
+                            .join());
             cluster.start(followers.getLast());
 
             assertSameAndNothingHeld(cluster);
