@@ -90,7 +90,8 @@ class RedisReferenceTest {
     private static final Map<String, String> NOTES = byName("""
             set: A plain `SET` needs no level. `IFNE`, `IFDEQ` and `IFDNE` need level 9.
             mset: Outside a transaction it needs no level.
-            del: With one key it needs no level.
+            del unlink: With one key it needs no level.
+            flushall flushdb: Sent alone, it needs no level.
             bitop: `DIFF`, `DIFF1`, `ANDOR` and `ONE` need level 9.
             xadd: It refuses `IDMP` and `IDMPAUTO`. `KEEPREF`, `DELREF` and `ACKED` need level 9.
             xtrim: `KEEPREF`, `DELREF` and `ACKED` need level 9.
