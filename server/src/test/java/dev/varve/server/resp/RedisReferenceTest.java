@@ -32,12 +32,12 @@ class RedisReferenceTest {
 
             - **Works** is *yes* if the command has the replies and errors of Redis, apart from the linked
               differences. It is *partly* if subcommands are missing. With *no*, the reply is `ERR unknown command`.
-            - **Needs** is the [level](../operations/upgrade.md#levels) that the cluster must have before the command can
-              write. It matters only during an upgrade, or with `--max-level`: a new cluster has the highest level. A
-              command without a level works at every level, unless it is part of a transaction that writes. Writes to a
-              database other than 0 need at least level 5.
+            - **Only for upgrades** is the [level](../operations/upgrade.md#levels) that the cluster must have before the
+              command can write. You need not enable it: a new cluster has the highest level, unless you set
+              `--max-level`. A command without a level works at every level, unless it is part of a transaction that
+              writes. Writes to a database other than 0 need at least level 5.
 
-            | command | works | needs | notes and differences |
+            | command | works | only for upgrades | notes and differences |
             | --- | --- | --- | --- |
             """;
 
