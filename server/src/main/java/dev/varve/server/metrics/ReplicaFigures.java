@@ -8,16 +8,19 @@ import dev.varve.storage.KeyCacheStats;
 import dev.varve.storage.ScrubStatus;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreStats;
+import dev.varve.storage.io.WriteStalls;
 
 /**
  * The counters and sizes of one replica, at one moment.
  *
  * @param shard 0 for the root, and without shards
+ * @param stalls goes on counting after that moment
  */
 record ReplicaFigures(
         int shard,
         boolean takesWrites,
         StoreStats store,
+        WriteStalls stalls,
         KeyCacheStats keys,
         ScrubStatus scrub,
         SequencerStats sequencer,
@@ -30,6 +33,7 @@ record ReplicaFigures(
                 store.state().shard(),
                 store.health().state() == Health.State.OK,
                 store.stats(),
+                store.state().log().stalls(),
                 store.reader().keyCache(),
                 store.scrubStatus(),
                 replica.sequencerStats(),

@@ -1,11 +1,13 @@
 package dev.varve.server.metrics;
 
 import dev.varve.storage.StoreStats;
+import dev.varve.storage.io.WriteStalls;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot.CounterDataPointSnapshot;
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.prometheus.metrics.model.snapshots.MetricSnapshot;
 import java.util.List;
+import java.util.function.ToLongBiFunction;
 import java.util.function.ToLongFunction;
 
 /** The metrics of the store, or the sums of all stores of a node with shards. */
@@ -74,6 +76,13 @@ final class StoreMetrics {
                         sums,
                         each -> each.store().compactedBytes()),
                 writeDelays(sums),
+                stalls(sums, "varve_write_stalls", "Times that all writes stood still.", WriteStalls::count, 1),
+                stalls(
+                        sums,
+                        "varve_write_stall_seconds",
+                        "Time for which all writes stood still.",
+                        WriteStalls::nanos,
+                        1e9),
                 Snapshots.gauge(
                         "varve_damaged_tables",
                         "Tables that are not merged because they are damaged.",
@@ -160,6 +169,20 @@ final class StoreMetrics {
                 .dataPoint(delay(sums, "merge", StoreStats::mergeDelayNanos))
                 .dataPoint(delay(sums, "space", StoreStats::spaceDelayNanos))
                 .build();
+    }
+
+    private static MetricSnapshot stalls(
+            ReplicaSums<ReplicaFigures> sums,
+            String name,
+            String help,
+            ToLongBiFunction<WriteStalls, WriteStalls.Reason> figure,
+            double divisor) {
+        CounterSnapshot.Builder counter = CounterSnapshot.builder().name(name).help(help);
+        for (WriteStalls.Reason reason : WriteStalls.Reason.values()) {
+            long sum = sums.count(name + " " + reason, each -> figure.applyAsLong(each.stalls(), reason));
+            counter.dataPoint(Snapshots.counterPoint(sum / divisor, Labels.of("reason", reason.label())));
+        }
+        return counter.build();
     }
 
     private static CounterDataPointSnapshot delay(

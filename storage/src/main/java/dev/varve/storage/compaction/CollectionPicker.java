@@ -278,11 +278,16 @@ public final class CollectionPicker {
      * @param use the space use, with the segments that can be collected
      */
     public double debt(SpaceUse use) {
+        return debt(use, 0);
+    }
+
+    /** Like {@link #debt(SpaceUse)}, without the bytes that a pass has {@linkplain CollectionPass#doneBytes done}. */
+    public double debt(SpaceUse use, long doneBytes) {
         double live = use.liveBytes() - use.likelyHiddenBytes();
         double slack = SLACK * leastBytes;
         double from = DEBT_FROM * live + slack;
         double span = Math.max(slack, (DEBT_TO - DEBT_FROM) * live);
-        return Math.clamp((use.fileBytes() - from) / span, 0, 1);
+        return Math.clamp((use.fileBytes() - doneBytes - from) / span, 0, 1);
     }
 
     /** The expected size of a moved value as a part of its length: the average of the values that were moved before. */

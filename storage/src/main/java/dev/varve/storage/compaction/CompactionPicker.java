@@ -4,6 +4,7 @@ import dev.varve.storage.index.TableInfo;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,6 +57,15 @@ public final class CompactionPicker {
 
     /** A unit is at least the size of a flush divided by this. Otherwise tiny flushes would build many small levels. */
     private static final int SMALLEST_UNIT = 32;
+
+    /** From this backlog on, writers are slowed. Merges that keep up stay near {@value #YOUNG_TABLES}. */
+    private static final int BACKLOG_FROM = 20;
+
+    /**
+     * At this backlog, writers are slowed as much as possible. The range is wide, because the backlog grows by several
+     * flushes during each merge of level 0. Seven flushes halve the writers' rate.
+     */
+    private static final int BACKLOG_TO = 76;
 
     private final long tableBytes;
 
@@ -169,11 +179,18 @@ public final class CompactionPicker {
     }
 
     /**
-     * How far merging is behind, given the number of tables in level 0: 0 up to twice the number that makes level 0
-     * due, 1 at three times that number.
+     * The flushes that wait in level 0, or have been merged into level 1 and exceed its limit. A merge of level 0 does
+     * not change this number, and a merge of level 1 lowers it by one. So it changes in small steps.
      */
-    public static double debt(int young) {
-        return Math.clamp((double) (young - 2 * YOUNG_TABLES) / YOUNG_TABLES, 0, 1);
+    public double backlog(List<List<TableInfo>> levels) {
+        long unit = unit(levels);
+        double units = (double) Compaction.sizeBytes(levels.get(1)) / unit;
+        return levels.getFirst().size() + Math.max(0, units - limitUnits(1, levels));
+    }
+
+    /** How far merging is behind, from 0 to 1, given a {@link #backlog}. */
+    public static double debt(double backlog) {
+        return Math.clamp((backlog - BACKLOG_FROM) / (BACKLOG_TO - BACKLOG_FROM), 0, 1);
     }
 
     /** True if a level is due, whether it can be merged now or not. */
@@ -216,9 +233,13 @@ public final class CompactionPicker {
         if (level == 0) {
             return (double) levels.getFirst().size() / YOUNG_TABLES;
         }
+        return Compaction.sizeBytes(levels.get(level)) / (limitUnits(level, levels) * unit);
+    }
+
+    /** The limit of a level below level 0. */
+    private static double limitUnits(int level, List<List<TableInfo>> levels) {
         boolean lone = level == 1 && levels.subList(2, LEVELS).stream().allMatch(List::isEmpty);
-        double units = lone ? LONE_UNITS : YOUNG_TABLES * Math.pow(GROWTH, level - 1);
-        return Compaction.sizeBytes(levels.get(level)) / (units * unit);
+        return lone ? LONE_UNITS : YOUNG_TABLES * Math.pow(GROWTH, level - 1);
     }
 
     /**
@@ -280,25 +301,29 @@ public final class CompactionPicker {
             smallest = Arrays.compareUnsigned(table.smallestKey(), smallest) < 0 ? table.smallestKey() : smallest;
             largest = Arrays.compareUnsigned(table.largestKey(), largest) > 0 ? table.largestKey() : largest;
         }
-        return new Compaction(level, List.copyOf(upper), overlapping(smallest, largest, levels.get(level + 1)));
+        return new Compaction(
+                level, List.copyOf(upper), List.copyOf(overlapping(smallest, largest, levels.get(level + 1))));
     }
 
-    /** The tables of a level below level 0 that have keys in a range. */
-    private static List<TableInfo> overlapping(byte[] smallest, byte[] largest, List<TableInfo> tables) {
-        int from = 0;
+    /** The tables of a level below level 0 that have keys in a range, as a view. Takes two binary searches. */
+    static List<TableInfo> overlapping(byte[] smallest, byte[] largest, List<TableInfo> tables) {
+        int from = first(tables, table -> Arrays.compareUnsigned(table.largestKey(), smallest) >= 0);
+        int to = first(tables, table -> Arrays.compareUnsigned(table.smallestKey(), largest) > 0);
+        return tables.subList(from, Math.max(from, to));
+    }
+
+    /** The index of the first table for which a condition holds. It must also hold for all later ones. */
+    private static int first(List<TableInfo> tables, Predicate<TableInfo> condition) {
+        int low = 0;
         int high = tables.size();
-        while (from < high) {
-            int middle = (from + high) >>> 1;
-            if (Arrays.compareUnsigned(tables.get(middle).largestKey(), smallest) < 0) {
-                from = middle + 1;
-            } else {
+        while (low < high) {
+            int middle = (low + high) >>> 1;
+            if (condition.test(tables.get(middle))) {
                 high = middle;
+            } else {
+                low = middle + 1;
             }
         }
-        int to = from;
-        while (to < tables.size() && Arrays.compareUnsigned(tables.get(to).smallestKey(), largest) <= 0) {
-            to++;
-        }
-        return List.copyOf(tables.subList(from, to));
+        return low;
     }
 }

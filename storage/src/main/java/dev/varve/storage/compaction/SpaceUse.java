@@ -127,19 +127,18 @@ public record SpaceUse(
     /** The tables above a table whose range tombstones may hide entries of it. */
     static List<TableInfo> covering(List<List<TableInfo>> levels, int level, TableInfo table, Hiding hiding) {
         long regarded = hiding.regarded(table);
-        return above(levels, level).stream()
-                .filter(upper -> upper.rangeTombstones() > 0 && upper.maxRevision() > regarded && overlap(upper, table))
+        return above(levels, level, table).stream()
+                .filter(upper -> upper.rangeTombstones() > 0 && upper.maxRevision() > regarded)
                 .toList();
     }
 
     /** Estimates how many entries above a table lie in its key range and are newer than its regarded revision. */
     private static double laterEntries(List<List<TableInfo>> levels, int level, TableInfo table, long regarded) {
         double entries = 0;
-        for (TableInfo upper : above(levels, level)) {
-            if (overlap(upper, table)) {
-                double later = laterPart(upper, regarded) * upper.entries();
-                entries += later / (level == 0 ? 1 : overlapping(upper, levels.get(level)));
-            }
+        for (TableInfo upper : above(levels, level, table)) {
+            double later = laterPart(upper, regarded) * upper.entries();
+            entries +=
+                    later / (level == 0 ? 1 : overlapping(levels, level, upper).size());
         }
         return entries;
     }
@@ -157,16 +156,11 @@ public record SpaceUse(
     private static double likelyHiddenShare(
             List<List<TableInfo>> levels, int level, TableInfo table, long regarded, Map<Long, Double> hits) {
         double hit = 0;
-        for (TableInfo upper : above(levels, level)) {
-            if (overlap(upper, table)) {
-                hit += laterPart(upper, regarded) * hits.getOrDefault(upper.id(), 0.0);
-            }
+        for (TableInfo upper : above(levels, level, table)) {
+            hit += laterPart(upper, regarded) * hits.getOrDefault(upper.id(), 0.0);
         }
         return 1 - Math.exp(-hit);
     }
-
-    /** A table, and the number of its keys that no table below it has. */
-    private record Keys(TableInfo table, double count) {}
 
     /**
      * The number of entries of each table that overwrite or delete an older key, divided by the number of keys below
@@ -174,33 +168,40 @@ public record SpaceUse(
      */
     private static Map<Long, Double> hits(List<List<TableInfo>> levels, ToDoubleFunction<TableInfo> overwriting) {
         Map<Long, Double> hits = new HashMap<>();
-        List<Keys> beneath = new ArrayList<>();
+        Map<Long, Double> newKeys = new HashMap<>(); // The keys of each table that no table below it has.
         for (int level = levels.size() - 1; level >= 0; level--) {
-            List<Keys> own = new ArrayList<>();
             for (TableInfo table : levels.get(level).reversed()) {
-                double keys = beneath.stream()
-                        .filter(below -> overlap(table, below.table))
-                        .mapToDouble(Keys::count)
-                        .sum();
+                double keys = 0;
+                // Tables of level 0 overlap, so the older ones count as below. The others are not in the map yet.
+                for (int below = level == 0 ? 0 : level + 1; below < levels.size(); below++) {
+                    for (TableInfo lower : overlapping(levels, below, table)) {
+                        keys += newKeys.getOrDefault(lower.id(), 0.0);
+                    }
+                }
                 double taking = keys == 0 ? 0 : overwriting.applyAsDouble(table) * table.entries();
                 hits.put(table.id(), taking / Math.max(1, keys));
-                // Tables of level 0 overlap, so each one lies below the next.
-                (level == 0 ? beneath : own).add(new Keys(table, table.entries() - taking));
+                newKeys.put(table.id(), table.entries() - taking);
             }
-            beneath.addAll(own);
         }
         return hits;
     }
 
-    /** The tables that may hide entries of a level's tables. For level 0 these are its own tables. */
-    private static List<TableInfo> above(List<List<TableInfo>> levels, int level) {
-        return levels.subList(0, Math.max(1, level)).stream()
-                .flatMap(List::stream)
-                .toList();
+    /** The tables that may hide entries of a table. For a table of level 0 they are in its own level. */
+    private static List<TableInfo> above(List<List<TableInfo>> levels, int level, TableInfo table) {
+        List<TableInfo> above = new ArrayList<>();
+        for (int upper = 0; upper < Math.max(1, level); upper++) {
+            above.addAll(overlapping(levels, upper, table));
+        }
+        return above;
     }
 
-    private static long overlapping(TableInfo upper, List<TableInfo> tables) {
-        return tables.stream().filter(table -> overlap(upper, table)).count();
+    /** The tables of a level that have keys in the range of a table. */
+    private static List<TableInfo> overlapping(List<List<TableInfo>> levels, int level, TableInfo table) {
+        return level == 0
+                ? levels.getFirst().stream()
+                        .filter(young -> overlap(young, table))
+                        .toList()
+                : CompactionPicker.overlapping(table.smallestKey(), table.largestKey(), levels.get(level));
     }
 
     private static boolean overlap(TableInfo a, TableInfo b) {

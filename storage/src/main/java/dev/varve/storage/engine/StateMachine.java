@@ -154,7 +154,7 @@ public final class StateMachine implements Closeable {
         this.pacer = new WritePacer(
                 environment.ticker(),
                 () -> Math.max(upkeep.flushDebt(applier), memtables.debt()),
-                upkeep::mergeDebt,
+                () -> upkeep.mergeDebt(applier),
                 upkeep::spaceDebt);
         seat.count(new StoreUse(listener, visible, pacer));
         MergePacer mergePacer = node.work().pacer();
@@ -332,7 +332,7 @@ public final class StateMachine implements Closeable {
             listener.published(visible.revision());
         }
         flushDeletes();
-        memtables.applied();
+        memtables.applied(log.stalls());
     }
 
     /**

@@ -57,9 +57,9 @@ final class Upkeep implements AutoCloseable {
     }
 
     /** How far merges are behind. */
-    double mergeDebt() {
+    double mergeDebt(Applier applier) {
         Background running = background;
-        return running == null ? 0 : running.compactor().debt();
+        return running == null ? 0 : running.compactor().debt(applier.fill());
     }
 
     /** How far the collection of dead values is behind. */

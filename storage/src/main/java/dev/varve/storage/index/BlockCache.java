@@ -124,7 +124,7 @@ public final class BlockCache {
     private volatile byte[] counts;
 
     private final ObjectPool<BlockAccess> access = new ObjectPool<>(() -> new BlockAccess(this));
-    private final AtomicLong filterBytesLeft;
+    private final FilterMemory filters;
     private final AtomicLong files = new AtomicLong();
     private final LongAdder hits = new LongAdder();
     private final LongAdder misses = new LongAdder();
@@ -188,7 +188,7 @@ public final class BlockCache {
 
     /** Creates a cache that takes more than {@code firstBytes} only if its tables can fill them. */
     BlockCache(long bytes, long firstBytes, long filterBytes) {
-        this.filterBytesLeft = new AtomicLong(filterBytes);
+        this.filters = new FilterMemory(filterBytes);
         this.capacity = (int) Math.min(bytes / FRAME_BYTES, Integer.MAX_VALUE / 16);
         this.available = capacity;
         this.chunks = new ByteBuffer[(capacity + CHUNK_FRAMES - 1) >>> CHUNK_SHIFT];
@@ -216,14 +216,9 @@ public final class BlockCache {
         return (store & STORE_MASK) << FILE_BITS | files.incrementAndGet();
     }
 
-    /** Reserves memory for the filter of a table; false if too little is left. */
-    boolean takeFilter(long bytes) {
-        return filterBytesLeft.getAndUpdate(left -> left < bytes ? left : left - bytes) >= bytes;
-    }
-
-    /** Releases the memory of a filter. */
-    void giveBackFilter(long bytes) {
-        filterBytesLeft.addAndGet(bytes);
+    /** The memory for the filters of tables. */
+    FilterMemory filters() {
+        return filters;
     }
 
     // ---------------------------------------------------------------------------------------------------- reading

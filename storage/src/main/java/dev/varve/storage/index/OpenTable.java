@@ -10,7 +10,6 @@ import org.jspecify.annotations.Nullable;
  *
  * @param blocks its file
  * @param footer its footer
- * @param filter its Bloom filter, 1.25 bytes a key; null if there was no memory for it
  * @param segmentNumbers the numbers of segments in this process, by their number in the table's dictionary
  * @param ranges its range tombstones
  * @param revisions place of its {@link RevisionGroups}; null if it has none
@@ -19,7 +18,6 @@ import org.jspecify.annotations.Nullable;
 record OpenTable(
         BlockFile blocks,
         TableFooter footer,
-        @Nullable BloomFilter filter,
         int[] segmentNumbers,
         RangeTombstones ranges,
         @Nullable BlockHandle revisions,
@@ -27,11 +25,6 @@ record OpenTable(
 
     /** Returns the tree of deadlines as a table whose data blocks have the records. */
     OpenTable deadlineTree() {
-        return new OpenTable(blocks, Objects.requireNonNull(deadlines), null, segmentNumbers, ranges, null, null);
-    }
-
-    /** False if the table has no key with this hash. */
-    boolean mayContain(long hash) {
-        return filter == null || filter.mayContain(hash);
+        return new OpenTable(blocks, Objects.requireNonNull(deadlines), segmentNumbers, ranges, null, null);
     }
 }

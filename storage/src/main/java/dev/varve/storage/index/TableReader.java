@@ -28,8 +28,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads a sorted table. Nothing is read before the first use. From then on the table's filter (1.25 bytes a key) stays
- * in memory, as long as all filters fit into the memory reserved for them. Without a filter, each lookup of an absent
- * key searches a block. Index and data blocks go through the cache. Thread-safe.
+ * in memory, as long as {@link FilterMemory} has room for it. Without a filter, each lookup of an absent key searches a
+ * block. Index and data blocks go through the cache. Thread-safe.
  */
 public final class TableReader implements Closeable {
 
@@ -54,16 +54,15 @@ public final class TableReader implements Closeable {
     private final BlockCache cache;
     private final long cacheNumber;
     private final TableDeadlines deadlines;
+    private final FilterMemory.Slot filter;
     private volatile @Nullable OpenTable loaded;
+    private volatile boolean closed;
 
     /** Read on first use. */
     private volatile @Nullable RevisionGroups revisionGroups;
 
     /** Measured on first use. */
     private volatile @Nullable BlockAverages averages;
-
-    /** Memory reserved for the filter. Guarded by this. */
-    private int filterBytes;
 
     /** Creates a reader with a cache that no other store uses. */
     public TableReader(
@@ -94,6 +93,7 @@ public final class TableReader implements Closeable {
         this.info = info;
         this.cache = cache;
         this.cacheNumber = cache.newFile(store);
+        this.filter = cache.filters().newSlot();
         this.deadlines = new TableDeadlines(info.deadlines(), this::load);
     }
 
@@ -105,6 +105,11 @@ public final class TableReader implements Closeable {
     /** The name of its file. */
     public FileName name() {
         return name;
+    }
+
+    /** Records the level of the table, which decides whether it gets memory for its filter. */
+    public void setLevel(int level) {
+        filter.setLevel(level);
     }
 
     /** The indexed deadlines of its entries. */
@@ -175,7 +180,7 @@ public final class TableReader implements Closeable {
     }
 
     private OpenTable readMeta(BlockFile file, TableFooter footer) throws IOException {
-        BlockHandle filter = null;
+        BlockHandle filterBlock = null;
         int[] numbers = null;
         BlockHandle revisions = null;
         TableFooter deadlineTree = null;
@@ -185,7 +190,7 @@ public final class TableReader implements Closeable {
         for (boolean found = meta.first(); found; found = meta.next()) {
             String block = new String(meta.keyBytes(), 0, meta.keyLength(), StandardCharsets.UTF_8);
             if (block.equals(TableFooter.BLOOM_FILTER)) {
-                filter = handle(meta);
+                filterBlock = handle(meta);
             } else if (block.equals(TableFooter.PROPERTIES)) {
                 numbers = dictionary(file, handle(meta));
             } else if (block.equals(TableFooter.NEWEST_REVISIONS)) {
@@ -200,7 +205,7 @@ public final class TableReader implements Closeable {
                         name + " needs a newer Varve: it has a meta block named " + block);
             }
         }
-        if (filter == null || numbers == null || (deadlineTree == null && deadlines.count() > 0)) {
+        if (filterBlock == null || numbers == null || (deadlineTree == null && deadlines.count() > 0)) {
             throw new CorruptionException(name.toString(), footer.meta().offset(), "a meta block is missing");
         }
         if (ranges.count() != info.rangeTombstones()) {
@@ -209,19 +214,18 @@ public final class TableReader implements Closeable {
                     footer.meta().offset(),
                     "it has " + ranges.count() + " range tombstones instead of " + info.rangeTombstones());
         }
-        return new OpenTable(file, footer, filter(file, filter), numbers, ranges, revisions, deadlineTree);
+        readFilter(file, filterBlock);
+        return new OpenTable(file, footer, numbers, ranges, revisions, deadlineTree);
     }
 
-    private @Nullable BloomFilter filter(BlockFile file, BlockHandle handle) throws IOException {
-        if (!cache.takeFilter(handle.length())) {
-            return null;
+    private void readFilter(BlockFile file, BlockHandle handle) throws IOException {
+        if (!filter.reserve(handle.length())) {
+            return;
         }
         try {
-            BloomFilter filter = BloomFilter.read(file.read(handle)).copyOffHeap();
-            filterBytes = handle.length();
-            return filter;
+            filter.fill(BloomFilter.read(file.read(handle)).copyOffHeap());
         } catch (IOException | RuntimeException | Error e) {
-            cache.giveBackFilter(handle.length());
+            filter.release();
             if (e instanceof IllegalArgumentException) {
                 throw new CorruptionException(name.toString(), handle.offset(), String.valueOf(e.getMessage()));
             }
@@ -280,7 +284,7 @@ public final class TableReader implements Closeable {
             return IndexEntry.COLD;
         }
         OpenTable table = load();
-        if (!table.mayContain(hash)) {
+        if (!filter.mayContain(hash)) {
             return null;
         }
         BlockAccess access = cache.access().take();
@@ -338,9 +342,18 @@ public final class TableReader implements Closeable {
      * @param hash {@link BloomFilter#hash} of the index key
      */
     public boolean mayHold(byte[] indexKey, long hash) throws IOException {
-        return hasInRange(indexKey)
-                && load().mayContain(hash)
-                && (load().filter() != null || get(indexKey, hash, Long.MAX_VALUE, false) != null);
+        if (!hasInRange(indexKey)) {
+            return false;
+        }
+        var _ = load();
+        return filter.hasFilter()
+                ? filter.mayContain(hash)
+                : closed || get(indexKey, hash, Long.MAX_VALUE, false) != null;
+    }
+
+    /** True if {@link #mayHold} can answer for the key without reading the file. */
+    public boolean answersFromMemory(byte[] indexKey) {
+        return filter.hasFilter() || !hasInRange(indexKey);
     }
 
     /**
@@ -569,12 +582,9 @@ public final class TableReader implements Closeable {
 
     @Override
     public synchronized void close() throws IOException {
+        closed = true;
+        filter.release();
         OpenTable table = loaded;
-        if (table != null && table.filter() != null) {
-            table.filter().discard();
-        }
-        cache.giveBackFilter(filterBytes);
-        filterBytes = 0;
         if (table != null) {
             table.blocks().close();
         }

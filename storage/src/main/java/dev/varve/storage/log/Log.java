@@ -9,6 +9,7 @@ import dev.varve.storage.format.RevisionFrame;
 import dev.varve.storage.format.SpaceClaim;
 import dev.varve.storage.format.WriteParts;
 import dev.varve.storage.io.WaitLog;
+import dev.varve.storage.io.WriteStalls;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -34,6 +35,7 @@ public final class Log implements Closeable {
     private final SegmentSet segments;
     private final EntryIndex entries = new EntryIndex();
     private final SegmentAllocator allocator;
+    private final WriteStalls stalls;
     private final ReentrantLock appendLock = new ReentrantLock();
     private final ReentrantLock commitLock = new ReentrantLock();
     private final LogWriter writer;
@@ -77,6 +79,7 @@ public final class Log implements Closeable {
         this.reader = new EntryReader(segments, entries);
         this.archives = new ArchiveRetention(config.ticker());
         this.retention = new ChangeRetention(config.changeBytes(), archives);
+        this.stalls = new WriteStalls(config.ticker());
         this.allocator = new SegmentAllocator(
                 config.files(),
                 config.directory(),
@@ -84,7 +87,8 @@ public final class Log implements Closeable {
                 config.segmentBytes(),
                 config.registry(),
                 segments,
-                config.disk());
+                config.disk(),
+                stalls);
         try {
             RecoveredLog found = new LogRecovery(config, segments, allocator, entries, replay, start).recover();
             LogState end = found.state();
@@ -94,7 +98,7 @@ public final class Log implements Closeable {
             this.durableIndex = end.lastIndex();
             this.firstIndex = found.firstIndex();
             this.clock = new ClusterClock(config.ticker(), end.timeMicros());
-            this.writer = new LogWriter(config, allocator, segments, found.active());
+            this.writer = new LogWriter(config, allocator, segments, found.active(), stalls);
             this.space = new LogSpace(writer, allocator, appendLock);
         } catch (IOException | RuntimeException | Error e) {
             allocator.abandon();
@@ -136,6 +140,11 @@ public final class Log implements Closeable {
     /** Returns when batches were being written and fsynced. */
     public WaitLog diskWaits() {
         return writer.diskWaits();
+    }
+
+    /** Returns the stalls of the store's writes. */
+    public WriteStalls stalls() {
+        return stalls;
     }
 
     /** Returns a number that grows while a single node writes the parts of a large write to its disk. */

@@ -13,6 +13,7 @@ import dev.varve.storage.io.BufferPool;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.Ticker;
 import dev.varve.storage.io.WaitLog;
+import dev.varve.storage.io.WriteStalls;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -91,6 +92,7 @@ final class LogWriter {
     /** How often parts were fsynced before the end of their batch. */
     private final AtomicLong partForces = new AtomicLong();
 
+    private final WriteStalls stalls;
     private final WaitLog diskWaits = new WaitLog();
     private final PatientWriter patient = new PatientWriter();
     private final BufferPool buffers;
@@ -102,7 +104,8 @@ final class LogWriter {
     /** Size of the last record that was refused to keep the reserve for deletes; 0 if there was none. */
     private volatile int refusedBytes;
 
-    LogWriter(LogConfig config, SegmentAllocator allocator, SegmentSet segments, Segment active) {
+    LogWriter(LogConfig config, SegmentAllocator allocator, SegmentSet segments, Segment active, WriteStalls stalls) {
+        this.stalls = stalls;
         this.group = config.group();
         this.ticker = config.ticker();
         this.listener = config.listener();
@@ -444,9 +447,10 @@ final class LogWriter {
      */
     void write(Batch batch, boolean force, int writes) throws IOException {
         throwIfFailed();
+        long beganNanos = force ? ticker.nanos() : 0;
         if (force) {
             usualBytes += (batch.bytes - usualBytes) / USUAL_GROUPS;
-            diskWaits.begin(ticker.nanos());
+            diskWaits.begin(beganNanos);
         }
         try {
             for (Run run : batch.runs) {
@@ -485,7 +489,9 @@ final class LogWriter {
             throw fail(e);
         } finally {
             if (force) {
-                diskWaits.end(ticker.nanos());
+                long endedNanos = ticker.nanos();
+                diskWaits.end(endedNanos);
+                stalls.logWritten(endedNanos - beganNanos);
             }
         }
     }

@@ -5,6 +5,7 @@ import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.OwnedThread;
 import dev.varve.storage.io.StoreFile;
+import dev.varve.storage.io.WriteStalls;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
@@ -46,6 +47,7 @@ final class SegmentAllocator implements AutoCloseable {
     private final SegmentRegistry registry;
     private final SegmentSet segments;
     private final SharedDisk.Seat disk;
+    private final WriteStalls stalls;
 
     private final OwnedThread thread;
     private final ReentrantLock lock = new ReentrantLock();
@@ -80,6 +82,9 @@ final class SegmentAllocator implements AutoCloseable {
     /** True while a segment is being created, and {@link #space} is as before that. Guarded by lock. */
     private boolean making;
 
+    /** The number of attempts to create a spare that have ended. Guarded by lock. */
+    private long endedAttempts;
+
     /** A file that is ready but not yet recorded in the manifest. Owned by the creating thread. */
     private @Nullable Fresh unregistered;
 
@@ -105,7 +110,9 @@ final class SegmentAllocator implements AutoCloseable {
             int segmentBytes,
             SegmentRegistry registry,
             SegmentSet segments,
-            SharedDisk.Seat disk) {
+            SharedDisk.Seat disk,
+            WriteStalls stalls) {
+        this.stalls = stalls;
         this.disk = disk;
         this.files = files;
         this.directory = directory;
@@ -142,7 +149,7 @@ final class SegmentAllocator implements AutoCloseable {
     Fresh take(int bytes) throws IOException {
         lock.lock();
         try {
-            Fresh taken = await(bytes);
+            Fresh taken = await(bytes, this::stallUntilAttempt);
             spare = null;
             wantedBytes = 0;
             thread.wake();
@@ -161,7 +168,7 @@ final class SegmentAllocator implements AutoCloseable {
         lock.lock();
         try {
             if (spare == null) {
-                await(0);
+                await(0, this::stallUntilAttempt);
             }
         } finally {
             lock.unlock();
@@ -180,7 +187,7 @@ final class SegmentAllocator implements AutoCloseable {
         try {
             if (share(segments.bytes(), freeBytes()).room() >= PLENTY_BYTES) {
                 preparedBytes = Math.min(bytes, segmentBytes);
-                await(preparedBytes);
+                await(preparedBytes, progress::awaitUninterruptibly);
             }
         } catch (IOException e) {
             logger.debug("no larger segment is prepared", e); // The allocator's thread reports the cause.
@@ -210,7 +217,7 @@ final class SegmentAllocator implements AutoCloseable {
             }
             int least = prepared && preparedBytes > DiskShare.FIRST_BYTES ? preparedBytes : 0;
             int size = share.next(least, share.room());
-            if (await(least).capacity() > size) {
+            if (await(least, progress::awaitUninterruptibly).capacity() > size) {
                 fitsTo = storedBytes;
                 wantedBytes = least;
                 thread.wake();
@@ -225,8 +232,12 @@ final class SegmentAllocator implements AutoCloseable {
         }
     }
 
-    /** Waits until the spare can hold this many bytes, and returns it. The caller holds the lock. */
-    private Fresh await(int bytes) throws IOException {
+    /**
+     * Waits until the spare can hold this many bytes, and returns it. The caller holds the lock.
+     *
+     * @param awaitAttempt waits for the end of an attempt to create a segment
+     */
+    private Fresh await(int bytes, Runnable awaitAttempt) throws IOException {
         for (int attempts = 0; ; attempts++) {
             if (thread.isStopping()) {
                 throw new IOException("the log is closed");
@@ -241,8 +252,18 @@ final class SegmentAllocator implements AutoCloseable {
                 throw reason; // The next attempt uses the latest size, so a large record does not block small ones.
             }
             thread.wake();
-            progress.awaitUninterruptibly();
+            awaitAttempt.run();
         }
+    }
+
+    /** Waits for the end of an attempt in a thread that appends. No other write can be appended meanwhile. */
+    private void stallUntilAttempt() {
+        long before = endedAttempts;
+        stalls.await(
+                WriteStalls.Reason.SEGMENT,
+                progress,
+                () -> endedAttempts == before && !thread.isStopping(),
+                () -> "the next segment of the log is still being allocated, fsynced and added to the manifest");
     }
 
     /** True if the last attempt lacked space, and the disk now has enough for a segment of this size. */
@@ -398,6 +419,7 @@ final class SegmentAllocator implements AutoCloseable {
         lock.lock();
         try {
             making = false;
+            endedAttempts++;
             fitsTo = -1;
             if (problem == null) {
                 if (failure != null) {

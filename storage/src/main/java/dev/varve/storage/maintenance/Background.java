@@ -88,7 +88,7 @@ public final class Background implements AutoCloseable {
         CompactionRunner runner = new CompactionRunner(
                 environment.ticker(), versions, editor, merger, collector, picker, readers, work, listener);
         this.compactor = new Compactor(
-                environment.ticker(), manifest, versions, collector, picker, runner, readers, damages, work);
+                environment.ticker(), manifest, versions, editor, collector, picker, runner, readers, damages, work);
         BlockCache apart = new BlockCache(SCRUB_CACHE_BYTES, Long.MAX_VALUE);
         Function<TableInfo, TableReader> fresh =
                 info -> new TableReader(environment.files(), directory.path(), storeId, info, log.segments(), apart);
@@ -115,6 +115,7 @@ public final class Background implements AutoCloseable {
                 merger,
                 readers,
                 () -> {
+                    compactor.repeatWake();
                     idle.run();
                     survey.look();
                 },
@@ -166,5 +167,6 @@ public final class Background implements AutoCloseable {
         scrubber.close();
         compactor.close();
         flusher.close();
+        editor.deleteUnused();
     }
 }

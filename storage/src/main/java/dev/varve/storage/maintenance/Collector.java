@@ -1,6 +1,7 @@
 package dev.varve.storage.maintenance;
 
 import dev.varve.storage.compaction.ColdLog;
+import dev.varve.storage.compaction.CollectionPass;
 import dev.varve.storage.compaction.CollectionPicker;
 import dev.varve.storage.compaction.CollectionStep;
 import dev.varve.storage.compaction.Compaction;
@@ -26,7 +27,11 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -36,7 +41,10 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps track of collection: chooses victims, remembers them until they are deleted, and excludes segments with
- * unreadable values. Thread-safe.
+ * unreadable values.
+ *
+ * <p>Thread-safe. Merge threads run at a lower priority, and may read tables while they hold the monitor. So the
+ * methods that a flush calls, {@link #flushed} and {@link #look}, do not take it.
  */
 final class Collector {
 
@@ -53,10 +61,11 @@ final class Collector {
     private final Damages damages;
     private final Quiet quiet;
 
-    /** Guarded by this, like the following fields. */
+    /** Changed under this, like the following fields. Those that {@link #look} needs are read without it. */
     private Set<Long> victims = Set.of();
 
-    private final Set<Long> unreadable = new HashSet<>();
+    private volatile CollectionPass pass = CollectionPass.NONE;
+    private final Set<Long> unreadable = ConcurrentHashMap.newKeySet();
 
     /** The segments at the store's last split in this process. */
     private Set<Long> atSplit = Set.of();
@@ -76,7 +85,7 @@ final class Collector {
      * into it. Damaged tables above count too, although they could not be read. They are merged down once they have
      * been repaired.
      */
-    private final Map<Long, Long> regarded = new HashMap<>();
+    private final Map<Long, Long> regarded = new ConcurrentHashMap<>();
 
     /**
      * The state of the store when each value segment was written, by segment id. As long as that state has not changed,
@@ -108,13 +117,24 @@ final class Collector {
      */
     record Begin(int shortages, long oldest, boolean resting) {}
 
-    /** How far collection was behind at the last flush or merge. */
-    private volatile double debt;
+    /** How far collection was behind at a call of {@link #look}. Calls that began later have a higher number. */
+    private record Debt(long number, double value) {}
+
+    private final AtomicLong looks = new AtomicLong();
+    private final AtomicReference<Debt> debt = new AtomicReference<>(new Debt(0, 0));
 
     private final Overwriting overwriting = new Overwriting();
     private final Covers covers = new Covers();
 
-    private final SpaceUse.Hiding hiding = new SpaceUse.Hiding() {
+    private final SpaceUse.Hiding hiding = new TableFacts() {
+        @Override
+        public double covered(TableInfo table, TableInfo upper) {
+            return covers.covered(table, upper);
+        }
+    };
+
+    /** Reads no table and needs no lock. It does not measure what range tombstones cover, which is no debt. */
+    private class TableFacts implements SpaceUse.Hiding {
         @Override
         public long regarded(TableInfo table) {
             return Collector.this.regarded(table);
@@ -124,12 +144,7 @@ final class Collector {
         public double released(TableInfo table) {
             return Collector.this.released(table);
         }
-
-        @Override
-        public double covered(TableInfo table, TableInfo upper) {
-            return covers.covered(table, upper);
-        }
-    };
+    }
 
     /**
      * True after a merge failed for lack of space. Then victims are collected one at a time, which needs the least
@@ -167,7 +182,7 @@ final class Collector {
     synchronized @Nullable Compaction next(Supplier<Levels> current, Set<Long> held, boolean underWay) {
         if (cold != null && (isScarce() || !quiet.lasts())) {
             cold = null;
-            victims = resting ? Set.of() : victims;
+            setVictims(resting ? Set.of() : victims);
             resting = false;
         }
         if (resting && underWay) { // One step at a time leaves a processor to clients.
@@ -189,11 +204,22 @@ final class Collector {
             resting = afterSplit == null && next != null;
         }
         if (next == null) {
-            victims = underWay || resting ? victims : Set.of();
+            setVictims(underWay || resting ? victims : Set.of());
             return null;
         }
-        victims = next.victims();
+        if (!victims.containsAll(next.victims())) {
+            pass = CollectionPass.start(
+                    next.victims(), segments, use(tables, segments), log.space().room());
+        }
+        setVictims(next.victims());
         return next.step();
+    }
+
+    private void setVictims(Set<Long> ids) {
+        victims = ids;
+        if (ids.isEmpty()) {
+            pass = CollectionPass.NONE;
+        }
     }
 
     /** A child has the files of its parent, and a moved replica those of its source. Their ids have another origin. */
@@ -249,14 +275,19 @@ final class Collector {
      * @param written the table, or nothing
      * @param share the part of its entries that overwrite or delete an older one
      */
-    synchronized void flushed(MergeResult written, double share) {
+    void flushed(MergeResult written, double share) {
         written.tables().forEach(table -> overwriting.flushed(table, share));
     }
 
     /** Updates {@link #debt}. */
-    synchronized void look(Supplier<Levels> current) {
+    void look(Supplier<Levels> current) {
+        long number = looks.incrementAndGet();
         Files files = files(current, this::readable);
-        debt = new CollectionPicker(segmentBytes / LEAST_PART).debt(use(files.tables(), files.segments()));
+        List<Collectable> segments = files.segments();
+        SpaceUse use = SpaceUse.of(
+                files.tables().infos(), segments, otherBytes(segments), new TableFacts(), overwriting::share);
+        double value = new CollectionPicker(segmentBytes / LEAST_PART).debt(use, pass.doneBytes(segments, use));
+        debt.updateAndGet(known -> known.number > number ? known : new Debt(number, value));
     }
 
     private record Files(Levels tables, List<Collectable> segments) {}
@@ -272,7 +303,7 @@ final class Collector {
 
     /** How far collection is behind, from 0 (not at all) to 1. Segments that cannot be collected do not count. */
     double debt() {
-        return debt;
+        return Objects.requireNonNull(debt.get()).value;
     }
 
     private List<Collectable> readable() {
@@ -307,7 +338,7 @@ final class Collector {
         return SpaceUse.of(tables.infos(), segments, otherBytes(segments), hiding, overwriting::share);
     }
 
-    private synchronized long regarded(TableInfo table) {
+    private long regarded(TableInfo table) {
         return regarded.getOrDefault(table.id(), table.maxRevision());
     }
 
@@ -426,7 +457,7 @@ final class Collector {
         if (IoErrors.isDiskFull(cause)) {
             scarce = true;
             shortages++;
-            victims = Set.of();
+            setVictims(Set.of());
         }
     }
 

@@ -15,6 +15,8 @@ import dev.varve.storage.versions.Damages;
 import dev.varve.storage.versions.Levels;
 import dev.varve.storage.versions.ReadHorizon;
 import dev.varve.storage.versions.SnapshotRegistry;
+import dev.varve.storage.versions.Version;
+import dev.varve.storage.versions.VersionEditor;
 import dev.varve.storage.versions.VersionSet;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -64,6 +66,7 @@ public final class Compactor implements AutoCloseable {
 
     private final Manifest manifest;
     private final VersionSet versions;
+    private final VersionEditor editor;
     private final Collector collector;
     private final CompactionPicker picker;
     private final CompactionRunner runner;
@@ -82,6 +85,14 @@ public final class Compactor implements AutoCloseable {
 
     private final List<OwnedThread> threads = new ArrayList<>();
     private volatile boolean closed;
+
+    /** True if something has changed, and the threads have not been signalled. Cleared under the lock. */
+    private volatile boolean wakeDue;
+
+    /** The {@linkplain CompactionPicker#backlog backlog} of some tables. Each write asks for it. */
+    private record Backlog(Levels tables, double flushes) {}
+
+    private volatile @Nullable Backlog backlog;
 
     /** Ids of the tables that are being merged. Guarded by lock. */
     private final Set<Long> busy = new HashSet<>();
@@ -117,6 +128,7 @@ public final class Compactor implements AutoCloseable {
             Ticker ticker,
             Manifest manifest,
             VersionSet versions,
+            VersionEditor editor,
             Collector collector,
             CompactionPicker picker,
             CompactionRunner runner,
@@ -126,6 +138,7 @@ public final class Compactor implements AutoCloseable {
         this.turns = new MergeTurns(work, () -> closed);
         this.manifest = manifest;
         this.versions = versions;
+        this.editor = editor;
         this.collector = collector;
         this.picker = picker;
         this.runner = runner;
@@ -168,12 +181,24 @@ public final class Compactor implements AutoCloseable {
         }
     }
 
+    /**
+     * Wakes the threads without waiting for the lock, which a thread holds while it chooses a merge. That thread looks
+     * again before it sleeps. {@link #repeatWake} covers any other holder.
+     */
     private void wake() {
-        lock.lock();
-        try {
-            changed.signalAll();
-        } finally {
-            lock.unlock();
+        wakeDue = true;
+        repeatWake();
+    }
+
+    /** Wakes the threads if an earlier attempt has found the lock taken. To be called about once a second. */
+    void repeatWake() {
+        if (wakeDue && lock.tryLock()) {
+            try {
+                wakeDue = false;
+                changed.signalAll();
+            } finally {
+                lock.unlock();
+            }
         }
     }
 
@@ -201,6 +226,7 @@ public final class Compactor implements AutoCloseable {
             asked--;
             lock.unlock();
             awaiting.decrementAndGet();
+            editor.deleteUnused();
         }
     }
 
@@ -221,11 +247,22 @@ public final class Compactor implements AutoCloseable {
     /**
      * How far merging is behind: see {@link CompactionPicker#debt}. Returns 0 if merges fail or have met damage, since
      * waiting would not help.
+     *
+     * @param fill the filled part of the active memtable. With it the debt rises evenly between two flushes
      */
-    public double debt() {
-        return failure != null || damage != null
-                ? 0
-                : CompactionPicker.debt(versions.current().tables().young());
+    @SuppressWarnings("ReferenceEquality") // Comparing all tables would cost each write more than the cache saves.
+    public double debt(double fill) {
+        if (failure != null || damage != null) {
+            return 0;
+        }
+        Version version = versions.current();
+        Levels tables = version.tables();
+        Backlog known = backlog;
+        if (known == null || known.tables != tables) {
+            known = new Backlog(tables, picker.backlog(tables.infos()));
+            backlog = known;
+        }
+        return CompactionPicker.debt(known.flushes + version.frozen().size() + Math.min(1, fill));
     }
 
     /** How far collection is behind. Returns 0 if merges fail or have met damage, since waiting would not help. */
@@ -306,6 +343,7 @@ public final class Compactor implements AutoCloseable {
             } catch (RuntimeException | Error e) {
                 broken(e);
             }
+            editor.deleteUnused(); // Also before a pause, which may be for lack of space.
             pause();
         }
     }
@@ -337,7 +375,7 @@ public final class Compactor implements AutoCloseable {
             return;
         }
         boolean scarce = turns.isShared() && collector.isScarce();
-        if (!turns.begin(next.isRewriting(), () -> scarce || awaiting.get() > 0 || debt() > 0 || spaceDebt() > 0)) {
+        if (!turns.begin(next.isRewriting(), () -> scarce || awaiting.get() > 0 || debt(0) > 0 || spaceDebt() > 0)) {
             throw new IOException("the store is closed");
         }
         try {
@@ -352,8 +390,12 @@ public final class Compactor implements AutoCloseable {
         lock.lock();
         try {
             while (!closed) {
+                if (editor.hasUnused()) {
+                    deleteUnusedWithoutLock();
+                    continue;
+                }
                 // When a reader ends, entries that were kept for it can be dropped, but nothing signals that.
-                boolean reading = snapshots.size() > 0;
+                boolean reading = snapshots.size() > 0 || editor.expectsUnused();
                 if (!damaged.isEmpty()) {
                     forgetRepaired();
                 }
@@ -370,7 +412,11 @@ public final class Compactor implements AutoCloseable {
                 }
                 looked.signalAll();
                 boolean looking = reading || !damaged.isEmpty() || hasIdleMerge() || collector.isScarce();
-                changed.awaitNanos(looking ? Idleness.NANOS : Long.MAX_VALUE);
+                if (wakeDue) {
+                    repeatWake();
+                } else {
+                    changed.awaitNanos(looking ? Idleness.NANOS : Long.MAX_VALUE);
+                }
             }
             return null;
         } catch (InterruptedException e) {
@@ -378,6 +424,15 @@ public final class Compactor implements AutoCloseable {
             return null;
         } finally {
             lock.unlock();
+        }
+    }
+
+    private void deleteUnusedWithoutLock() {
+        lock.unlock();
+        try {
+            editor.deleteUnused();
+        } finally {
+            lock.lock();
         }
     }
 

@@ -12,6 +12,7 @@ import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.io.IoErrors;
 import dev.varve.storage.io.OwnedThread;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.io.WriteStalls;
 import dev.varve.storage.log.Log;
 import dev.varve.storage.manifest.Manifest;
 import dev.varve.storage.versions.Applier;
@@ -61,6 +62,10 @@ public final class Flusher implements AutoCloseable {
     private final FlushListener onFlushed;
     private final StateListener listener;
     private final Turns turns;
+    private final FlushDebt debt;
+
+    /** What the thread is doing, for the message about a stall. */
+    private volatile String activity = "starting";
 
     /** The number of threads that wait for a flush. */
     private final AtomicInteger awaiting = new AtomicInteger();
@@ -107,6 +112,7 @@ public final class Flusher implements AutoCloseable {
             StateListener listener,
             Turns turns) {
         this.turns = turns;
+        this.debt = new FlushDebt(ticker);
         this.ticker = ticker;
         this.log = log;
         this.manifest = manifest;
@@ -133,9 +139,12 @@ public final class Flusher implements AutoCloseable {
         lock.lock();
         try {
             changed.signalAll();
-            while (versions.current().frozen().size() > MAX_FROZEN && failure == null && !closed) {
-                changed.awaitUninterruptibly();
-            }
+            log.stalls()
+                    .await(
+                            WriteStalls.Reason.FLUSH,
+                            changed,
+                            () -> versions.current().frozen().size() > MAX_FROZEN && works(),
+                            () -> "all memtables are full, and the flusher is " + activity);
         } finally {
             lock.unlock();
         }
@@ -238,6 +247,7 @@ public final class Flusher implements AutoCloseable {
     }
 
     private void look() {
+        activity = "doing the upkeep between two flushes, such as deleting old log";
         try {
             idle.run();
         } catch (RuntimeException | Error e) { // The thread must survive, since writers would wait for it forever.
@@ -246,6 +256,9 @@ public final class Flusher implements AutoCloseable {
     }
 
     private void ended(@Nullable IOException problem) {
+        if (problem != null) {
+            debt.failed();
+        }
         lock.lock();
         try {
             if (problem == null) {
@@ -276,6 +289,8 @@ public final class Flusher implements AutoCloseable {
         if (failed != null) {
             throw failed;
         }
+        debt.began(begin);
+        activity = "waiting for an fsync of the log";
         log.force();
         if (log.durableIndex() < frozen.through().index()) {
             throw new IllegalStateException("entry " + frozen.through().index()
@@ -283,20 +298,26 @@ public final class Flusher implements AutoCloseable {
         }
         MergeResult written;
         double overwriting;
+        activity = "waiting for the flushes of other shards";
         if (!turns.take(this::isUrgent, () -> closed)) {
             return false;
         }
         try (VersionSet.Pin pin = versions.pin()) {
+            activity = "writing a table";
             written = merger.write(merge(frozen, pin.tables()));
+            activity = "looking up a sample of the keys";
             overwriting = Overwriting.shareOf(frozen.memtable(), pin.tables());
         } finally {
             turns.giveBack();
         }
+        activity = "editing the manifest, and deleting the files that it drops";
         editor.flushed(frozen, written);
+        long end = ticker.nanos();
+        debt.ended(end, !versions.current().frozen().isEmpty());
+        activity = "computing the space use";
         TableInfo table = written.tables().isEmpty() ? null : written.tables().getFirst();
         onFlushed.flushed(written, overwriting);
-        listener.flushed(
-                ticker.nanos() - begin, table == null ? 0 : table.entries(), table == null ? 0 : table.sizeBytes());
+        listener.flushed(end - begin, table == null ? 0 : table.entries(), table == null ? 0 : table.sizeBytes());
         return true;
     }
 
@@ -321,13 +342,10 @@ public final class Flusher implements AutoCloseable {
         return MergeRequest.flush(memtable.cursor(), live, removed);
     }
 
-    /**
-     * How far flushing is behind: 0 until {@link #MAX_FROZEN} memtables are frozen, then rising to 1 as the active one
-     * fills. Returns 0 if flushes fail, since waiting would not help.
-     */
+    /** How far flushing is behind: see {@link FlushDebt}. Returns 0 if flushes fail, since waiting would not help. */
     public double debt(Applier applier) {
         int frozen = versions.current().frozen().size();
-        return frozen < MAX_FROZEN || failure != null ? 0 : frozen - MAX_FROZEN + applier.fill();
+        return frozen == 0 || failure != null ? 0 : debt.of(frozen, applier.fill());
     }
 
     /** True if flushes fail for lack of space. */

@@ -109,7 +109,8 @@ public final class IdleFlush {
     /** Freezes the memtable if it should be flushed. Must be called about once a second. */
     public void look() {
         boolean idle = idleness.isThere();
-        if (!isWritable()) {
+        // A frozen memtable must not wait for the estimates below, which may read the device.
+        if (!isWritable() || !versions.current().frozen().isEmpty()) {
             return;
         }
         boolean wanted = idle && applier.fill() >= LEAST_FILL && !log.space().diskFull() && hasSpace(leastUsableBytes);

@@ -2,6 +2,7 @@ package dev.varve.storage.maintenance;
 
 import dev.varve.storage.index.Memtable;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.io.WriteStalls;
 import dev.varve.storage.versions.Applier;
 import dev.varve.storage.versions.Version;
 import dev.varve.storage.versions.VersionSet;
@@ -172,8 +173,8 @@ public final class MemtableBudget {
             this.flushes = flushes;
         }
 
-        /** Called after entries were applied. Waits while the node's memtables are full. */
-        public void applied() {
+        /** Called after entries were applied. Waits while the node's memtables are full, and records that stall. */
+        public void applied(WriteStalls stalls) {
             if (!shared.getAsBoolean()) {
                 return;
             }
@@ -183,16 +184,18 @@ public final class MemtableBudget {
             }
             measuredAt = weight;
             if (relieve().areFull()) {
-                awaitFlush();
+                awaitFlush(stalls);
             }
         }
 
-        private void awaitFlush() {
+        private void awaitFlush(WriteStalls stalls) {
             lock.lock();
             try {
-                while (!closed && flushes.getAsBoolean() && measure().areFull()) {
-                    changed.awaitUninterruptibly();
-                }
+                stalls.await(
+                        WriteStalls.Reason.FLUSH,
+                        changed,
+                        () -> !closed && flushes.getAsBoolean() && measure().areFull(),
+                        () -> "the memory that all shards share for memtables is full");
             } finally {
                 lock.unlock();
             }

@@ -11,15 +11,17 @@ import dev.varve.storage.index.TableInfo;
 import dev.varve.storage.index.TableReader;
 import dev.varve.storage.versions.Levels;
 import java.io.IOException;
-import java.util.HashMap;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.ToDoubleFunction;
+import java.util.stream.IntStream;
 
 /**
  * Estimates, for each table, the part of its entries that overwrite or delete an older entry. A flush looks up a sample
  * of the memtable's keys in the tables, so that dead values are known early. Each merge then derives the part for its
- * result. {@link #shareOf} is thread-safe, the rest is not.
+ * result. Thread-safe, and takes no lock.
  */
 final class Overwriting {
 
@@ -32,8 +34,14 @@ final class Overwriting {
      */
     private static final int SAMPLE_READS = 64;
 
+    /**
+     * A sample ends before more than this many of its keys have needed a file, because a table was not open or had no
+     * filter. So a flush of a large store does not wait for thousands of reads.
+     */
+    static final int COLD_KEYS_MAX = 32;
+
     /** The estimates by table id. */
-    private final Map<Long, Shares> shares = new HashMap<>();
+    private final Map<Long, Shares> shares = new ConcurrentHashMap<>();
 
     /** See {@link #share} and {@link #sampledShare}. */
     private record Shares(double likely, double sampled) {}
@@ -42,14 +50,18 @@ final class Overwriting {
      * The estimate of the newest flush. It is also used for tables of an earlier process, since new writes mostly
      * resemble older ones.
      */
-    private double newest;
+    private volatile double newest;
 
     /** The part of a memtable's keys that the tables have. Keys for which a table cannot be read are left out. */
     static double shareOf(Memtable memtable, Levels tables) {
         int known = 0;
         int held = 0;
         List<byte[]> keys = MemtableSurvey.sample(memtable, SAMPLE_KEYS).keys();
-        for (byte[] key : keys) {
+        int cold = 0;
+        for (byte[] key : spread(keys)) {
+            if (!tables.answersFromMemory(key) && ++cold > COLD_KEYS_MAX) {
+                break;
+            }
             try {
                 held += tables.mayHold(key, BloomFilter.hash(key, key.length)) ? 1 : 0;
                 known++;
@@ -58,6 +70,15 @@ final class Overwriting {
             }
         }
         return (double) held / Math.max(1, known);
+    }
+
+    /** Orders sorted keys so that any number of the first ones is spread over their range. */
+    private static List<byte[]> spread(List<byte[]> keys) {
+        return IntStream.range(0, keys.size())
+                .boxed()
+                .sorted(Comparator.comparingInt(Integer::reverse))
+                .map(keys::get)
+                .toList();
     }
 
     /**

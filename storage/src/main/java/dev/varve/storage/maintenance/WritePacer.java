@@ -6,7 +6,10 @@ import dev.varve.storage.versions.TimeLine;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import java.util.function.DoubleSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Slows writers when flushing, merging or collection falls behind. The delay grows with the debt, so that writers never
@@ -36,7 +39,15 @@ public final class WritePacer {
     /** Writers count as waiting for so long after the last delay. */
     private static final long WAITING_NANOS = TimeUnit.SECONDS.toNanos(1);
 
+    /** The log names the cause whenever the delays add up to this, but at most once in {@link #LOG_PAUSE_NANOS}. */
+    private static final long LOGGED_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private static final long LOG_PAUSE_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+    private static final Logger logger = LoggerFactory.getLogger(WritePacer.class);
+
     private final Ticker ticker;
+    private final Consumer<String> log;
     private final TimeLine time;
     private final DoubleSupplier flushDebt;
     private final DoubleSupplier mergeDebt;
@@ -49,14 +60,31 @@ public final class WritePacer {
     /** When a writer was last delayed because of merges or collection. */
     private volatile long waitedNanos;
 
+    /** The delays since the last line in the log. Guarded by this, like the time of that line. */
+    private long unloggedNanos;
+
+    private long loggedNanos;
+
     /**
      * @param flushDebt how far flushing is behind, from 0 (not at all) to 1
      * @param mergeDebt how far merging is behind, from 0 to 1
      * @param spaceDebt how far collection is behind, from 0 to 1
      */
     public WritePacer(Ticker ticker, DoubleSupplier flushDebt, DoubleSupplier mergeDebt, DoubleSupplier spaceDebt) {
+        this(ticker, flushDebt, mergeDebt, spaceDebt, logger::info);
+    }
+
+    WritePacer(
+            Ticker ticker,
+            DoubleSupplier flushDebt,
+            DoubleSupplier mergeDebt,
+            DoubleSupplier spaceDebt,
+            Consumer<String> log) {
+        long now = ticker.nanos();
         this.ticker = ticker;
-        this.waitedNanos = ticker.nanos() - WAITING_NANOS;
+        this.log = log;
+        this.waitedNanos = now - WAITING_NANOS;
+        this.loggedNanos = now - LOG_PAUSE_NANOS;
         this.time = new TimeLine(ticker);
         this.flushDebt = flushDebt;
         this.mergeDebt = mergeDebt;
@@ -65,23 +93,49 @@ public final class WritePacer {
 
     /** Delays a write of the given number of bytes of log, if there is debt. */
     public void pace(long bytes) {
+        long nanos = reserve(bytes);
+        if (nanos > 0) {
+            LockSupport.parkNanos(this, nanos);
+        }
+    }
+
+    /** Returns the delay of a write, and records it with its reason. */
+    long reserve(long bytes) {
         double flush = flushDebt.getAsDouble();
         double merge = mergeDebt.getAsDouble();
         double space = spaceDebt.getAsDouble();
         double debt = Math.max(Math.max(flush, merge), space);
-        if (debt > 0) {
-            long nanos = delayNanos(bytes, debt);
-            if (nanos > 0) {
-                LongAdder reason = debt == flush ? flushNanos : debt == merge ? mergeNanos : spaceNanos;
-                reason.add(nanos);
-                long now = ticker.nanos();
-                if (debt != flush) {
-                    waitedNanos = now;
-                }
-                waits.add(now, now + nanos);
-                LockSupport.parkNanos(this, nanos);
+        long nanos = debt > 0 ? delayNanos(bytes, debt) : 0;
+        if (nanos > 0) {
+            LongAdder reason = debt == flush ? flushNanos : debt == merge ? mergeNanos : spaceNanos;
+            reason.add(nanos);
+            long now = ticker.nanos();
+            if (debt != flush) {
+                waitedNanos = now;
+            }
+            waits.add(now, now + nanos);
+            if (isLogDue(now, nanos)) {
+                log.accept("writes are throttled to %d MiB a second %s"
+                        .formatted(
+                                Math.round(TimeLine.between(FASTEST, SLOWEST, debt) / (1 << 20)),
+                                debt == flush
+                                        ? "(flush): writing memtables to disk is behind"
+                                        : debt == merge
+                                                ? "(merge): merging tables is behind"
+                                                : "(space): freeing the space of old values is behind"));
             }
         }
+        return nanos;
+    }
+
+    private synchronized boolean isLogDue(long nowNanos, long delayNanos) {
+        unloggedNanos += delayNanos;
+        if (unloggedNanos < LOGGED_NANOS || nowNanos - loggedNanos < LOG_PAUSE_NANOS) {
+            return false;
+        }
+        unloggedNanos = 0;
+        loggedNanos = nowNanos;
+        return true;
     }
 
     /** How long a write should wait now. Reserves its time on the time line. */

@@ -47,6 +47,7 @@ public record Levels(List<List<TableReader>> levels) {
             List<TableReader> members = tables.reversed().stream()
                     .filter(table -> levelOf.getOrDefault(table.info().id(), 0) == wanted)
                     .toList();
+            members.forEach(table -> table.setLevel(wanted));
             levels.add(level == 0 ? members : members.stream().sorted(BY_KEY).toList());
         }
         return new Levels(List.copyOf(levels));
@@ -68,6 +69,7 @@ public record Levels(List<List<TableReader>> levels) {
                     tables.stream().filter(table -> !removed.contains(table)).toList());
         }
         List<TableReader> members = new ArrayList<>(changed.get(level));
+        added.forEach(table -> table.setLevel(level));
         members.addAll(added);
         members.sort(BY_KEY);
         return new Levels(List.copyOf(changed)).with(level, members);
@@ -240,18 +242,29 @@ public record Levels(List<List<TableReader>> levels) {
 
     /** Like {@link TableReader#mayHold}, for all tables. */
     public boolean mayHold(byte[] indexKey, long hash) throws IOException {
-        for (TableReader table : levels.getFirst()) {
+        for (TableReader table : candidates(indexKey)) {
             if (table.mayHold(indexKey, hash)) {
                 return true;
             }
         }
+        return false;
+    }
+
+    /** True if {@link #mayHold} can answer for the key without reading a file. */
+    public boolean answersFromMemory(byte[] indexKey) {
+        return candidates(indexKey).stream().allMatch(table -> table.answersFromMemory(indexKey));
+    }
+
+    /** The tables that a lookup asks, newest first. */
+    private List<TableReader> candidates(byte[] indexKey) {
+        List<TableReader> candidates = new ArrayList<>(levels.getFirst());
         for (List<TableReader> tables : levels.subList(1, levels.size())) {
             TableReader table = LevelCursor.candidate(tables, indexKey);
-            if (table != null && table.mayHold(indexKey, hash)) {
-                return true;
+            if (table != null) {
+                candidates.add(table);
             }
         }
-        return false;
+        return candidates;
     }
 
     /** Like {@link TableReader#get}, for all tables. */

@@ -21,7 +21,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -42,6 +45,9 @@ public final class VersionEditor {
 
     private static final Logger logger = LoggerFactory.getLogger(VersionEditor.class);
 
+    /** If a merge drops more segments than this, {@link #deleteUnused} deletes them. */
+    private static final int FEW_SEGMENTS = 4;
+
     private final FileDeleter deleter;
     private final Path directory;
     private final Manifest manifest;
@@ -58,6 +64,12 @@ public final class VersionEditor {
 
     /** Segments that the manifest has dropped, but that may still be read. Guarded by lock. */
     private final Set<Long> dropped = new HashSet<>();
+
+    /** The deletions that wait for {@link #deleteUnused}. Its monitor is held while one runs. */
+    private final Queue<Runnable> unused = new ConcurrentLinkedQueue<>();
+
+    /** The number of deletions that are in {@link #unused}, or will be when their last reader has ended. */
+    private final AtomicInteger deferred = new AtomicInteger();
 
     /**
      * @param deleter deletes the segments that are no longer needed
@@ -177,7 +189,10 @@ public final class VersionEditor {
             }
             List<TableReader> old = readers(inputs);
             List<TableReader> added = result.tables().stream().map(tables).toList();
-            append(edits, obsolete, disposal -> {
+            added.forEach(table -> table.setLevel(level)); // Before one is opened, and takes memory for its filter.
+            boolean many = obsolete.size() > FEW_SEGMENTS;
+            append(edits, obsolete, deletion -> {
+                Runnable disposal = many ? defer(deletion) : deletion;
                 added.forEach(versions::prepare);
                 versions.replaced(
                         tables -> level == 0
@@ -189,6 +204,36 @@ public final class VersionEditor {
                         });
             });
         });
+    }
+
+    /** Returns an action that leaves a deletion to {@link #deleteUnused}. */
+    private Runnable defer(Runnable deletion) {
+        deferred.incrementAndGet();
+        return () -> unused.add(deletion);
+    }
+
+    /**
+     * Deletes the segments that merges have dropped in large numbers, and that nobody reads any more. The end of a pass
+     * of collection drops a part of the whole store, whose deletion can take seconds. So it is left to the merge
+     * threads, and not to the last reader, which may be the flusher or an event loop.
+     */
+    public void deleteUnused() {
+        synchronized (unused) {
+            for (Runnable deletion; (deletion = unused.poll()) != null; ) {
+                deferred.decrementAndGet();
+                VersionSet.disposeOf(deletion);
+            }
+        }
+    }
+
+    /** True if {@link #deleteUnused} has work. */
+    public boolean hasUnused() {
+        return !unused.isEmpty();
+    }
+
+    /** True if {@link #deleteUnused} has work, or will have when some reader ends. Nothing signals that end. */
+    public boolean expectsUnused() {
+        return deferred.get() > 0;
     }
 
     /**

@@ -233,7 +233,7 @@ public final class VersionSet {
      * Catches all errors, such as a lack of memory, since they are no failure of the operation that released the
      * version.
      */
-    private static void disposeOf(Runnable disposal) {
+    static void disposeOf(Runnable disposal) {
         try {
             disposal.run();
         } catch (RuntimeException | Error e) {

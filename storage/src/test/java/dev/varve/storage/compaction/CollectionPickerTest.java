@@ -292,4 +292,22 @@ class CollectionPickerTest {
         store.idle();
         assertThat(store.fileBytes()).isLessThan(before / 20);
     }
+
+    private static double largestRiseOfDebt(long roomBytes) {
+        int keys = 6_000;
+        CollectionSimulation store = filled(keys, 1040);
+        store.setRoomBytes(roomBytes);
+        store.overwrite(keys, new Random(2));
+        return store.largestRiseOfDebt();
+    }
+
+    @Test
+    void theCopiesOfAPassAreNoDebt() {
+        assertThat(largestRiseOfDebt(Long.MAX_VALUE)).isLessThan(0.05);
+    }
+
+    @Test
+    void theCopiesOfAPassAreDebtOnADiskWithLittleRoom() {
+        assertThat(largestRiseOfDebt(1 << 20)).isGreaterThan(0.15);
+    }
 }

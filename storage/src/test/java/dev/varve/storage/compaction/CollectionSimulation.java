@@ -4,6 +4,7 @@ import dev.varve.storage.compaction.SpaceUse.Collectable;
 import dev.varve.storage.index.TableInfo;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -42,6 +43,12 @@ final class CollectionSimulation {
     private Segment active = new Segment(true);
     private Set<Long> victims = Set.of();
     private long pass;
+    private CollectionPass progress = CollectionPass.NONE;
+    private long roomBytes = Long.MAX_VALUE;
+
+    /** The debt before each step, by pass. */
+    private final Map<Long, List<Double>> debts = new TreeMap<>();
+
     private long writtenToLog;
     private long writtenToIndex;
     private long writtenToValues;
@@ -200,7 +207,15 @@ final class CollectionSimulation {
                 .toList();
         CollectionStep next =
                 picker.pick(infos(), candidates, other, victims, Integer.MAX_VALUE, Set.of(), this::regarded);
-        pass += next != null && !victims.containsAll(next.victims()) ? 1 : 0;
+        SpaceUse use = SpaceUse.of(infos(), candidates, other, this::regarded, _ -> 1);
+        if (next != null && !victims.containsAll(next.victims())) {
+            pass++;
+            progress = CollectionPass.start(next.victims(), candidates, use, roomBytes);
+        }
+        if (next != null && !next.victims().isEmpty()) {
+            debts.computeIfAbsent(pass, _ -> new ArrayList<>())
+                    .add(picker.debt(use, progress.doneBytes(candidates, use)));
+        }
         victims = next == null ? Set.of() : next.victims();
         if (next == null) {
             return false;
@@ -341,6 +356,18 @@ final class CollectionSimulation {
     double space() {
         long live = Math.max(1, truth.size()) * (long) FRAME_BYTES;
         return (double) fileBytes() / live;
+    }
+
+    void setRoomBytes(long bytes) {
+        roomBytes = bytes;
+    }
+
+    /** By how much the debt rose within a pass, at most. Nobody writes during a pass. */
+    double largestRiseOfDebt() {
+        return debts.values().stream()
+                .mapToDouble(steps -> Collections.max(steps) - steps.getFirst())
+                .max()
+                .orElseThrow();
     }
 
     long fileBytes() {

@@ -221,10 +221,10 @@ class CompactionPickerTest {
     }
 
     @Test
-    void writersAreInDebtFromTwiceAsManyYoungTablesAsMakeAMergeDue() {
-        assertThat(CompactionPicker.debt(2 * CompactionPicker.YOUNG_TABLES)).isZero();
-        assertThat(CompactionPicker.debt(2 * CompactionPicker.YOUNG_TABLES + 2)).isEqualTo(0.25);
-        assertThat(CompactionPicker.debt(5 * CompactionPicker.YOUNG_TABLES)).isEqualTo(1);
+    void writersAreInDebtFromABacklogOfTwentyFlushes() {
+        assertThat(CompactionPicker.debt(20)).isZero();
+        assertThat(CompactionPicker.debt(34)).isEqualTo(0.25);
+        assertThat(CompactionPicker.debt(76)).isEqualTo(1);
     }
 
     @Test

@@ -1,6 +1,7 @@
 package dev.varve.storage.compaction;
 
 import dev.varve.storage.index.TableInfo;
+import dev.varve.storage.versions.TimeLine;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -50,25 +51,68 @@ final class CompactionSimulation {
         jobBytesMax = 0;
         spaceMax = 0;
         for (int i = 0; i < count; i++) {
-            double distinct = keysBytes * -Math.expm1(-UNIT / keysBytes);
-            levels.getFirst().addFirst(table(0, 1, distinct));
-            written += distinct;
-            flushes++;
+            flush();
             merge();
         }
         return this;
     }
 
+    private void flush() {
+        double distinct = keysBytes * -Math.expm1(-UNIT / keysBytes);
+        levels.getFirst().addFirst(table(0, 1, distinct));
+        written += distinct;
+        flushes++;
+    }
+
+    /**
+     * Lets writers fill memtables as fast as the debt allows, beside one slow thread that merges. The writers' rate
+     * falls from eight memtables a second to a 32nd, as with the default sizes.
+     *
+     * @param mergedUnits how much a merge reads in a second
+     * @return the memtables that were filled in each second
+     */
+    double[] runPaced(int seconds, double mergedUnits) {
+        int steps = 10;
+        double[] filled = new double[seconds];
+        double fill = 0;
+        double leftBytes = 0;
+        Compaction running = null;
+        for (int step = 0; step < seconds * steps; step++) {
+            double debt = CompactionPicker.debt(picker.backlog(levels) + fill);
+            double added = TimeLine.between(8, 1.0 / 32, debt) / steps;
+            filled[step / steps] += added;
+            fill += added;
+            if (fill >= 1) {
+                fill--;
+                flush();
+            }
+            leftBytes -= mergedUnits * UNIT / steps;
+            if (running != null && leftBytes <= 0) {
+                finish(running);
+                running = null;
+            }
+            if (running == null) {
+                running = next();
+                leftBytes = running == null ? 0 : leftBytes + (running.isMove() ? 0 : running.inputBytes());
+            }
+        }
+        return filled;
+    }
+
+    private void finish(Compaction due) {
+        jobBytesMax = Math.max(jobBytesMax, due.inputBytes());
+        List<TableInfo> result = due.isMove() ? due.upper() : union(due);
+        written += due.isMove() ? 0 : Compaction.sizeBytes(result);
+        levels.get(due.level()).removeAll(due.upper());
+        List<TableInfo> below = levels.get(due.level() + 1);
+        below.removeAll(due.lower());
+        below.addAll(result);
+        below.sort(Comparator.comparingDouble(CompactionSimulation::from));
+    }
+
     private void merge() {
         for (Compaction due = next(); due != null; due = next()) {
-            jobBytesMax = Math.max(jobBytesMax, due.inputBytes());
-            List<TableInfo> result = due.isMove() ? due.upper() : union(due);
-            written += due.isMove() ? 0 : Compaction.sizeBytes(result);
-            levels.get(due.level()).removeAll(due.upper());
-            List<TableInfo> below = levels.get(due.level() + 1);
-            below.removeAll(due.lower());
-            below.addAll(result);
-            below.sort(Comparator.comparingDouble(CompactionSimulation::from));
+            finish(due);
         }
         int now = levels.getFirst().size()
                 + (int) levels.stream()

@@ -2,6 +2,7 @@ package dev.varve.storage.compaction;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.Arrays;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -24,5 +25,15 @@ class CompactionSimulationTest {
         assertThat(steady.runsMax()).as(steady.toString()).isBetween(1, runs);
         assertThat(steady.spaceMax()).as(steady.toString()).isBetween(1.0, space);
         assertThat(steady.jobUnitsMax()).as(steady.toString()).isBetween(1.0, job);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"60, 8", "60, 30", "200, 8"})
+    void writersAreSlowedEvenlyWhileMergesAreBehind(int units, int mergedUnits) {
+        double[] filled = new CompactionSimulation(units).run(units).runPaced(250, mergedUnits);
+        double[] sorted = Arrays.stream(filled).skip(100).sorted().toArray();
+        double median = sorted[sorted.length / 2];
+        assertThat(sorted[0] / median).as("the slowest second").isGreaterThan(0.5);
+        assertThat(sorted[sorted.length - 1] / median).as("the fastest second").isLessThan(2);
     }
 }

@@ -25,6 +25,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -99,13 +100,16 @@ class TableReaderTest {
             assertThat(mayHold(table, rows.getFirst().key)).isTrue();
             assertThat(mayHold(table, key(1, 10))).as("the blocks are asked").isFalse();
         }
-        assertThat(cache.takeFilter(600)).as("the first table has its filter").isFalse();
+        assertThat(cache.filters().freeBytes())
+                .as("the first table has its filter")
+                .isLessThan(600);
         for (TableReader table : tables) {
             table.close();
             table.close();
         }
-        assertThat(cache.takeFilter(601)).isFalse();
-        assertThat(cache.takeFilter(600)).as("all that was taken is given back").isTrue();
+        assertThat(cache.filters().freeBytes())
+                .as("all that was taken is given back")
+                .isEqualTo(600);
     }
 
     @Test
@@ -393,5 +397,47 @@ class TableReaderTest {
         assertThatThrownBy(stranger::verify).hasMessageContaining("it belongs to store");
         Files.delete(file);
         assertThatThrownBy(open(info, new SegmentSet())::verify).hasMessageContaining("the file is missing");
+    }
+
+    @Test
+    void aTableTakesTheFilterOfTheDeepestLevelBelowItsOwn() throws IOException {
+        List<Row> rows = rows(400, 10);
+        TableInfo info = write(new SegmentSet(), rows);
+        BlockCache cache = new BlockCache(1 << 20, 1_200); // Two filters fit.
+        List<TableReader> tables = new ArrayList<>();
+        List<String> filtered = new ArrayList<>();
+        for (int level : new int[] {2, 3, 3, 0, 2, 1}) {
+            TableReader table =
+                    new TableReader(DiskFileSystem.instance(), directory, STORE, info, new SegmentSet(), cache);
+            table.setLevel(level);
+            tables.add(table);
+            for (TableReader each : tables) {
+                for (Row row : rows) {
+                    assertThat(mayHold(each, row.key)).isTrue();
+                }
+            }
+            filtered.add(tables.stream()
+                    .map(each -> each.answersFromMemory(rows.getFirst().key) ? "x" : "-")
+                    .collect(Collectors.joining()));
+        }
+        assertThat(filtered).containsExactly("x", "xx", "xx-", "x--x", "x--x-", "---x-x");
+        for (TableReader table : tables) {
+            table.close();
+        }
+        assertThat(cache.filters().freeBytes()).isEqualTo(1_200);
+    }
+
+    @Test
+    void aFilterWhoseMemoryWasTakenWhileItWasReadIsDropped() {
+        FilterMemory memory = new FilterMemory(100);
+        FilterMemory.Slot deep = memory.newSlot();
+        deep.setLevel(1);
+        assertThat(deep.reserve(100)).isTrue();
+        assertThat(memory.newSlot().reserve(101)).isFalse();
+        assertThat(memory.freeBytes()).as("nothing is taken in vain").isZero();
+        assertThat(memory.newSlot().reserve(60)).isTrue();
+        deep.fill(BloomFilter.read(BloomFilter.build(new long[0], 0)).copyOffHeap());
+        assertThat(deep.hasFilter()).isFalse();
+        assertThat(memory.freeBytes()).isEqualTo(40);
     }
 }

@@ -10,6 +10,8 @@ import dev.varve.storage.io.DiskFileSystem;
 import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.InterceptedFiles;
 import dev.varve.storage.io.IoErrors;
+import dev.varve.storage.io.Ticker;
+import dev.varve.storage.io.WriteStalls;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -78,7 +80,14 @@ class SegmentAllocatorTest {
             before.of(method, bytes);
         });
         allocator = new SegmentAllocator(
-                files, directory, TestLog.STORE, SEGMENT_BYTES, registry, segments, new SharedDisk().join(true));
+                files,
+                directory,
+                TestLog.STORE,
+                SEGMENT_BYTES,
+                registry,
+                segments,
+                new SharedDisk().join(true),
+                new WriteStalls(Ticker.system()));
     }
 
     @AfterEach

@@ -55,6 +55,10 @@ class OverwritingTest {
     }
 
     private TableReader table(long id, int from, int to) throws IOException {
+        return table(id, from, to, new BlockCache(1 << 20, 1 << 20));
+    }
+
+    private TableReader table(long id, int from, int to, BlockCache cache) throws IOException {
         try (StoreFile file =
                 DiskFileSystem.instance().create(directory.resolve(new FileName(FileKind.TABLE, id).toString()))) {
             TableWriter writer = new TableWriter(file, STORE, id, new SegmentSet(), Codec.LZ4);
@@ -62,12 +66,7 @@ class OverwritingTest {
                 writer.add(key(i), 5, new IndexEntry(EntryKind.TOMBSTONE, i, 0, 0, 0, null));
             }
             return new TableReader(
-                    DiskFileSystem.instance(),
-                    directory,
-                    STORE,
-                    writer.finish(),
-                    new SegmentSet(),
-                    new BlockCache(1 << 20, 1 << 20));
+                    DiskFileSystem.instance(), directory, STORE, writer.finish(), new SegmentSet(), cache);
         }
     }
 
@@ -195,5 +194,16 @@ class OverwritingTest {
         assertThat(overwriting.share(info(1, 100))).isZero();
         overwriting.flushed(info(2, 100), 0.7);
         assertThat(overwriting.share(info(1, 100))).isEqualTo(0.7);
+    }
+
+    @Test
+    void aSampleSearchesFewBlocksOfTablesWithoutFiltersAndStillCoversAllKeys() throws IOException {
+        BlockCache cache = new BlockCache(1 << 20, 0);
+        try (TableReader table = table(1, 0, 4_000, cache)) {
+            Levels levels = Levels.of(List.of(table), Map.of());
+            assertThat(Overwriting.shareOf(memtable(0, 4_000), levels)).isEqualTo(1);
+            assertThat(cache.lookups()).as("index and data blocks").isLessThanOrEqualTo(2L * Overwriting.COLD_KEYS_MAX);
+            assertThat(Overwriting.shareOf(memtable(2_000, 6_000), levels)).isCloseTo(0.5, within(0.12));
+        }
     }
 }

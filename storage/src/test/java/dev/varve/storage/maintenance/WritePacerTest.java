@@ -2,6 +2,8 @@ package dev.varve.storage.maintenance;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
@@ -126,5 +128,22 @@ class WritePacerTest {
         assertThat(pacer.waitsForMerges()).isTrue();
         now += 1_000_000_000;
         assertThat(pacer.waitsForMerges()).isFalse();
+    }
+
+    @Test
+    void theLogNamesTheReasonOfLongDelaysOnceAMinute() {
+        List<String> log = new ArrayList<>();
+        WritePacer logging = new WritePacer(() -> now, () -> flushDebt, () -> mergeDebt, () -> spaceDebt, log::add);
+        mergeDebt = 0.5;
+        now += logging.reserve(8 << 20);
+        assertThat(log).as("after half a second").isEmpty();
+        for (long end = now + 100 * SECOND; now < end; ) {
+            now += logging.reserve(8 << 20);
+            spaceDebt = 1;
+        }
+        assertThat(log)
+                .containsExactly(
+                        "writes are throttled to 16 MiB a second (merge): merging tables is behind",
+                        "writes are throttled to 1 MiB a second (space): freeing the space of old values is behind");
     }
 }
