@@ -24,8 +24,8 @@ async function main() {
     }));
     const rate = 1000 * millis.length / (performance.now() - begin);
     millis.sort((a, b) => a - b);
-    const at = (share) => millis[Math.floor(share * (millis.length - 1))];
-    console.log(['BullMQ', rate, 0, at(0), at(0.5), at(0.95), at(0.99), at(1)].map((field) => `"${field}"`).join(','));
+    const at = (share) => millis[Math.max(0, Math.ceil(share * millis.length) - 1)]; // By nearest rank.
+    console.log(['BullMQ', rate, 0, at(0), at(0.5), at(0.99), at(0.999), at(1)].map((each) => `"${each}"`).join(','));
     await Promise.all([worker.close(), queue.close()]);
 }
 

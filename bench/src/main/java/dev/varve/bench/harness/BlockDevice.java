@@ -7,9 +7,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.OptionalLong;
 
-/** The block device of a directory. It counts all data written to the disk, by any process. */
+/** The block device of a directory. It counts the reads and writes of all processes. */
 public final class BlockDevice {
 
+    private static final int READS = 3;
     private static final int SECTORS_WRITTEN = 9;
     private static final int SECTOR_BYTES = 512;
     private static final Path COUNTERS = Path.of("/proc/diskstats");
@@ -30,12 +31,25 @@ public final class BlockDevice {
         return bytesWritten(Files.readAllLines(COUNTERS), major, minor);
     }
 
-    /** Parses the lines of /proc/diskstats (Documentation/admin-guide/iostats.rst of Linux). */
+    /** Returns the number of reads since the machine started. Empty if the directory is not on a block device. */
+    public OptionalLong reads() throws IOException {
+        return reads(Files.readAllLines(COUNTERS), major, minor);
+    }
+
     static OptionalLong bytesWritten(List<String> lines, String major, String minor) {
+        return counter(lines, major, minor, SECTORS_WRITTEN, SECTOR_BYTES);
+    }
+
+    static OptionalLong reads(List<String> lines, String major, String minor) {
+        return counter(lines, major, minor, READS, 1);
+    }
+
+    /** Parses the lines of /proc/diskstats (Documentation/admin-guide/iostats.rst of Linux). */
+    private static OptionalLong counter(List<String> lines, String major, String minor, int field, int unit) {
         for (String line : lines) {
             String[] fields = line.strip().split(" +", -1);
-            if (fields.length > SECTORS_WRITTEN && fields[0].equals(major) && fields[1].equals(minor)) {
-                return OptionalLong.of(Long.parseLong(fields[SECTORS_WRITTEN]) * SECTOR_BYTES);
+            if (fields.length > field && fields[0].equals(major) && fields[1].equals(minor)) {
+                return OptionalLong.of(Long.parseLong(fields[field]) * unit);
             }
         }
         return OptionalLong.empty();

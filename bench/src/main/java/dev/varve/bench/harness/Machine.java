@@ -58,7 +58,7 @@ public final class Machine {
     }
 
     /** The first eight counters of /proc/stat, proc(5): user, nice, system, idle, iowait, irq, softirq, steal. */
-    private static long[] ticks() throws IOException {
+    static long[] ticks() throws IOException {
         String[] fields = field(Path.of("/proc/stat"), "cpu ").split(" +", -1);
         return Arrays.stream(fields).skip(1).limit(8).mapToLong(Long::parseLong).toArray();
     }

@@ -4,6 +4,7 @@ import dev.varve.client.EntryJson;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.DoubleSummaryStatistics;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -38,6 +39,16 @@ public final class Report {
                 + results.rounds().stream()
                         .map(round -> count(100 * round.busyShare()) + " %")
                         .collect(Collectors.joining(", ")));
+        DoubleSummaryStatistics stolen = results.rounds().stream()
+                .flatMap(round -> round.figures().values().stream())
+                .flatMap(contenders -> contenders.values().stream())
+                .mapToDouble(figures -> figures.getOrDefault(StealTime.PERCENT, Double.NaN))
+                .filter(percent -> !Double.isNaN(percent))
+                .summaryStatistics();
+        if (stolen.getCount() > 0) {
+            lines.add("- steal time during a measurement: " + decimal(stolen.getAverage()) + " % on average, "
+                    + decimal(stolen.getMax()) + " % at most");
+        }
         return lines;
     }
 

@@ -2,6 +2,7 @@ package dev.varve.bench.peers;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import dev.varve.bench.harness.Latencies;
 import dev.varve.bench.harness.Series;
 import dev.varve.cli.Failure;
 import java.io.EOFException;
@@ -16,13 +17,14 @@ import java.nio.channels.SelectionKey;
 import java.nio.channels.Selector;
 import java.nio.channels.SocketChannel;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntUnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.HdrHistogram.Histogram;
 
 /**
  * Redis clients that each send a pipeline, and the next one when all its replies have come. One thread serves them,
@@ -43,6 +45,7 @@ final class ClosedLoop {
     private final int pipeline;
     private final int replyCount;
     private final int numbers;
+    private final IntUnaryOperator numbering;
     private final ByteBuffer request;
 
     /** The places of the random numbers in the request. */
@@ -51,7 +54,7 @@ final class ClosedLoop {
     private final byte[] replies = new byte[1 << 16];
     private final ByteBuffer input = ByteBuffer.allocateDirect(replies.length);
     private final SplittableRandom random = new SplittableRandom();
-    private final Histogram micros = new Histogram(2);
+    private final Latencies latencies = new Latencies();
 
     private long requestsLeft;
     private long endNanos;
@@ -68,15 +71,17 @@ final class ClosedLoop {
     }
 
     ClosedLoop(List<String> command, int pipeline, int numbers) {
-        this(command, List.of(), pipeline, numbers);
+        this(command, List.of(), pipeline, numbers, IntUnaryOperator.identity());
     }
 
     /**
      * @param command words, in which each {@code #} stands for a random number
      * @param after commands that end each pipeline, and do not count as requests
      * @param numbers the random numbers are below this
+     * @param numbering turns a random number into the number that is sent
      */
-    ClosedLoop(List<String> command, List<List<String>> after, int pipeline, int numbers) {
+    ClosedLoop(List<String> command, List<List<String>> after, int pipeline, int numbers, IntUnaryOperator numbering) {
+        this.numbering = numbering;
         this.pipeline = pipeline;
         this.replyCount = pipeline + after.size();
         this.numbers = numbers;
@@ -137,14 +142,12 @@ final class ClosedLoop {
     }
 
     private Map<String, Double> figures(long nanos, long cpuNanos) {
-        double answered = (double) micros.getTotalCount() * pipeline;
-        return Map.ofEntries(
-                Map.entry(REQUESTS, answered),
-                Map.entry(Series.PER_SECOND, answered * 1e9 / nanos),
-                Map.entry(Series.P50_MICROS, (double) micros.getValueAtPercentile(50)),
-                Map.entry(Series.P99_MICROS, (double) micros.getValueAtPercentile(99)),
-                Map.entry(RedisLoad.SLOWEST_MICROS, (double) micros.getMaxValue()),
-                Map.entry(CLIENT_MICROS, cpuNanos / 1e3 / answered));
+        double answered = (double) latencies.count();
+        Map<String, Double> figures = new HashMap<>(latencies.figures());
+        figures.put(REQUESTS, answered);
+        figures.put(Series.PER_SECOND, answered * 1e9 / nanos);
+        figures.put(CLIENT_MICROS, cpuNanos / 1e3 / answered);
+        return figures;
     }
 
     private void sendIfDue(Client client, long nowNanos) throws IOException {
@@ -152,7 +155,8 @@ final class ClosedLoop {
             return;
         }
         for (int hole : holes) {
-            for (int digit = DIGITS - 1, rest = random.nextInt(numbers); digit >= 0; digit--, rest /= 10) {
+            int number = numbering.applyAsInt(random.nextInt(numbers));
+            for (int digit = DIGITS - 1, rest = number; digit >= 0; digit--, rest /= 10) {
                 request.put(hole + digit, (byte) ('0' + rest % 10));
             }
         }
@@ -175,7 +179,7 @@ final class ClosedLoop {
             input.get(0, replies, 0, length);
             if (length > 0 && client.counter.take(replies, length)) {
                 long nowNanos = System.nanoTime();
-                micros.recordValue(TimeUnit.NANOSECONDS.toMicros(nowNanos - client.sentNanos));
+                latencies.add(TimeUnit.NANOSECONDS.toMicros(nowNanos - client.sentNanos), pipeline);
                 waiting--;
                 sendIfDue(client, nowNanos);
             }

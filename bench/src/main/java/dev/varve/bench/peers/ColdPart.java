@@ -1,203 +1,248 @@
 package dev.varve.bench.peers;
 
+import static dev.varve.bench.peers.ColdTurn.ABSENT;
+import static dev.varve.bench.peers.ColdTurn.FIRST_GETS;
+import static dev.varve.bench.peers.ColdTurn.FIRST_READ_MILLIS;
+import static dev.varve.bench.peers.ColdTurn.GETS;
+import static dev.varve.bench.peers.ColdTurn.LOAD;
+import static dev.varve.bench.peers.ColdTurn.OVERWRITE;
+import static dev.varve.bench.peers.ColdTurn.REQUESTS;
+import static dev.varve.bench.peers.ColdTurn.STEADY;
+import static dev.varve.bench.peers.ColdTurn.STORE;
+
 import dev.varve.bench.engines.MemoryLimit;
-import dev.varve.bench.harness.BlockDevice;
 import dev.varve.bench.harness.Bound;
+import dev.varve.bench.harness.Latencies;
 import dev.varve.bench.harness.Machine;
 import dev.varve.bench.harness.Report;
 import dev.varve.bench.harness.Results;
 import dev.varve.bench.harness.Series;
 import dev.varve.bench.harness.Target;
 import dev.varve.bench.harness.Turns;
+import dev.varve.cli.Failure;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.OptionalLong;
+import java.util.stream.Stream;
 
 /**
  * The part of {@code bench/redis} whose data exceed the memory. Each server runs alone in a control group that limits
- * its memory and its page cache. Valkey cannot hold such data.
+ * its memory and its page cache, and its store is removed before the next one starts. Valkey cannot hold such data.
  */
 final class ColdPart {
 
-    private static final RedisWorkload LOAD = workload("random load by MSET of 50", 1.9);
-    private static final RedisWorkload OVERWRITE = workload("overwriting half of the keys", 2.7);
-    private static final RedisWorkload FIRST_GETS = workload("GET, first run", 1.2, "GET c:#");
-    private static final List<RedisWorkload> REQUESTS = List.of(
-            FIRST_GETS,
-            workload("GET, second run", 1.5, "GET c:#"),
-            workload("SET NX of keys that exist", 1.5, "SET c:# VALUE NX"),
-            workload("APPEND", 1.4, "APPEND c:# 0123456789"));
-
-    private static final String STORE = "store";
-    private static final String SLOWEST_SECOND = "slowestSecond";
-    private static final String DEVICE_BYTES = "deviceBytesPerByte";
-    private static final String DISK_BYTES = "diskBytesPerByte";
-    private static final String FIRST_READ_MILLIS = "firstReadMillis";
-
-    /** Each workload of requests has one request for so many keys, so that it finds few of them in memory. */
-    private static final int KEYS_PER_REQUEST = 40;
-
     private static final int SLOWEST_GET_MICROS_MAX = 60_000;
     private static final double FIRST_READ_RATIO_MAX = 0.6;
-    private static final int ENTRY_BYTES = ("c:" + RedisFill.digits(0)).length() + RedisFill.COLD_VALUE_BYTES;
+    private static final double SLOWEST_SECOND_MIN = 0.5;
+    private static final double READS_OF_A_GET_MAX = 2.5;
+    private static final double READS_OF_AN_ABSENT_KEY_MAX = 1.2;
+
+    /** The limits for the ratios of a larger size to the smallest. */
+    private static final double LARGER_RATE_MIN = 0.7;
+
+    private static final double LARGER_START_MAX = 2;
 
     private final RedisRun run;
-    private final int keys;
-    private final int mebibytes;
+    private final Settings settings;
+    private final List<RedisServer> servers;
     private final Results results = new Results();
 
-    /** @param mebibytes the memory of each server */
-    ColdPart(RedisRun run, int keys, int mebibytes) {
-        this.run = run;
-        this.keys = keys;
-        this.mebibytes = mebibytes;
-    }
+    /**
+     * The options of the part.
+     *
+     * @param sizes ascending, with one size of values
+     * @param mebibytes the memory of each server
+     * @param limit the time for one server at one size
+     * @param perSecond the rate of the steady writes
+     * @param logs the directory that keeps the output of the servers
+     */
+    record Settings(List<ColdSize> sizes, int mebibytes, Duration limit, int perSecond, int steadySeconds, Path logs) {}
 
-    private static RedisWorkload workload(String title, double timesKvrocks, String... commands) {
-        return new RedisWorkload(title, 64, 1, 1, List.of(commands), 0, timesKvrocks);
+    ColdPart(RedisRun run, Settings settings) {
+        this.run = run;
+        this.settings = settings;
+        this.servers = run.servers().stream()
+                .filter(server -> server != RedisServer.VALKEY)
+                .toList();
     }
 
     /** Runs all rounds. Another server is first in each round. */
     RedisSection measure() throws IOException {
-        List<RedisServer> servers = run.servers().stream()
-                .filter(server -> server != RedisServer.VALKEY)
-                .toList();
         for (int number = 0; number < run.rounds(); number++) {
-            List<RedisServer> order = Turns.order(servers, number);
-            measure(order);
-        }
-        List<String> titles = servers.stream().map(server -> server.title).toList();
-        return new RedisSection(new Report(Map.of(), results, targets()), table(titles), List.of());
-    }
-
-    private void measure(List<RedisServer> servers) throws IOException {
-        run.processes().settle();
-        Results.Round round = new Results.Round(Machine.busyShare());
-        results.add(round);
-        for (RedisServer server : servers) {
-            try (MemoryLimit limit = MemoryLimit.of((long) mebibytes << 20);
-                    RedisProcess process = new RedisProcess(
-                            run.processes(),
-                            "cold-" + server.program,
-                            (directory, port) -> limit.inside(
-                                    server.limitedCommand(run.launcher(server), directory, port, mebibytes)))) {
-                write(server, process, round);
-                request(server, process, round);
+            run.steps().say("cold: round " + (number + 1) + " of " + run.rounds());
+            run.processes().settle();
+            Results.Round round = new Results.Round(Machine.busyShare());
+            results.add(round);
+            for (ColdSize size : settings.sizes()) {
+                for (RedisServer server : Turns.order(servers, number)) {
+                    measure(server, size, round);
+                }
             }
         }
+        Map<String, String> facts = new LinkedHashMap<>();
+        facts.put("percentiles", Latencies.PLAIN_RULE);
+        facts.put("percentiles at a fixed rate", Latencies.DUE_RULE);
+        return new RedisSection(new Report(facts, results, targets()), table(), List.of());
     }
 
-    private void write(RedisServer server, RedisProcess process, Results.Round round) throws IOException {
-        BlockDevice device = new BlockDevice(process.directory());
-        RedisFill fill = new RedisFill(process.port());
-        run.processes().settle();
-        OptionalLong before = device.bytesWritten();
-        say(server, LOAD.title());
-        round.add(LOAD.id(), server.title, figures(fill.cold(keys, keys)));
-        say(server, OVERWRITE.title());
-        round.add(OVERWRITE.id(), server.title, figures(fill.cold(keys, keys / 2)));
-        run.processes().settle();
-        double liveBytes = (double) keys * ENTRY_BYTES;
-        round.add(STORE, server.title, Map.of(DISK_BYTES, BlockDevice.allocatedBytes(process.directory()) / liveBytes));
-        if (before.isPresent()) {
-            long written = device.bytesWritten().orElseThrow() - before.getAsLong();
-            round.add(STORE, server.title, Map.of(DEVICE_BYTES, written / (1.5 * liveBytes)));
+    /** A turn that fails keeps its figures so far, and the other turns still run. */
+    private void measure(RedisServer server, ColdSize size, Results.Round round) throws IOException {
+        String name = "cold-" + server.program + "-" + size.keys() + "-"
+                + results.rounds().size();
+        int mebibytes = settings.mebibytes();
+        try (MemoryLimit limit = MemoryLimit.of((long) mebibytes << 20);
+                RedisProcess process = new RedisProcess(
+                        run.processes(),
+                        name,
+                        (directory, port) -> limit.inside(
+                                server.limitedCommand(run.launcher(server), directory, port, mebibytes)))) {
+            try {
+                new ColdTurn(run, server, process, size, settings, round).measure();
+            } finally {
+                process.copyLogs(settings.logs());
+            }
+        } catch (Failure | UncheckedIOException e) {
+            run.failIf("cold, " + size.column(server), String.valueOf(e.getMessage()));
         }
     }
 
-    /** A fill of less than a second has no slowest second. */
-    static Map<String, Double> figures(RedisFill.Speed speed) {
-        double median = Results.median(speed.bySecond());
-        double slowest = Arrays.stream(speed.bySecond()).min().orElse(0);
-        return median > 0
-                ? Map.of(Series.PER_SECOND, speed.perSecond(), SLOWEST_SECOND, slowest / median)
-                : Map.of(Series.PER_SECOND, speed.perSecond());
-    }
-
-    private void request(RedisServer server, RedisProcess process, Results.Round round) {
-        RedisLoad load = new RedisLoad(run.processes(), process, keys, List.of());
-        for (RedisWorkload workload : REQUESTS) {
-            say(server, workload.title());
-            round.add(workload.id(), server.title, load.send(workload, keys / KEYS_PER_REQUEST));
-        }
-        say(server, "kill -9");
-        round.add(
-                STORE, server.title, Map.of(FIRST_READ_MILLIS, process.millisToFirstRead("c:" + RedisFill.digits(0))));
-    }
-
-    private void say(RedisServer server, String step) {
-        run.steps()
-                .say("cold: round %d of %d, %s, %s"
-                        .formatted(results.rounds().size(), run.rounds(), server.title, step));
-    }
-
-    private static List<Target> targets() {
+    private List<Target> targets() {
         List<Target> targets = new ArrayList<>();
-        for (List<RedisWorkload> workloads : List.of(List.of(LOAD, OVERWRITE), REQUESTS)) {
-            for (RedisWorkload workload : workloads) {
-                targets.add(RedisParts.target(workload, RedisServer.KVROCKS, workload.timesKvrocks()));
-                targets.add(RedisParts.target(workload, RedisServer.OLDER, 1));
-            }
+        for (ColdSize size : settings.sizes()) {
+            addTargets(targets, size);
         }
-        targets.add(new Target(
-                FIRST_GETS.title() + ": slowest request in µs",
-                new Series(FIRST_GETS.id(), Contender.VARVE, RedisLoad.SLOWEST_MICROS),
-                List.of(),
-                Bound.AT_MOST,
-                SLOWEST_GET_MICROS_MAX));
-        targets.add(new Target(
-                "first read after kill -9 / " + RedisServer.OLDER.title,
-                new Series(STORE, Contender.VARVE, FIRST_READ_MILLIS),
-                List.of(new Series(STORE, RedisServer.OLDER.title, FIRST_READ_MILLIS)),
-                Bound.AT_MOST,
-                FIRST_READ_RATIO_MAX));
+        String smallest = settings.sizes().getFirst().column(RedisServer.VARVE);
+        for (ColdSize size : settings.sizes().subList(1, settings.sizes().size())) {
+            for (RedisWorkload step : List.of(LOAD, OVERWRITE)) {
+                targets.add(ratio(step.title(), rate(step, size), smallest, Bound.AT_LEAST, LARGER_RATE_MIN));
+            }
+            targets.add(ratio("first read after kill -9", start(size), smallest, Bound.AT_MOST, LARGER_START_MAX));
+        }
         return targets;
     }
 
-    private List<String> table(List<String> servers) {
-        List<String> lines = RedisSection.head(
+    private static void addTargets(List<Target> targets, ColdSize size) {
+        String older = size.column(RedisServer.OLDER);
+        for (RedisWorkload step :
+                Stream.concat(Stream.of(LOAD, OVERWRITE), REQUESTS.stream()).toList()) {
+            if (step.timesKvrocks() > 0) {
+                String peer = size.column(RedisServer.KVROCKS);
+                targets.add(ratio(step.title(), rate(step, size), peer, Bound.AT_LEAST, step.timesKvrocks()));
+            }
+            targets.add(ratio(step.title(), rate(step, size), older, Bound.AT_LEAST, 1));
+        }
+        targets.add(ratio("first read after kill -9", start(size), older, Bound.AT_MOST, FIRST_READ_RATIO_MAX));
+        for (RedisWorkload step : List.of(LOAD, OVERWRITE)) {
+            targets.add(
+                    limit(step, "slowest second", size, ColdTurn.SLOWEST_SECOND, Bound.AT_LEAST, SLOWEST_SECOND_MIN));
+        }
+        targets.add(limit(
+                FIRST_GETS, "slowest in µs", size, Latencies.SLOWEST_MICROS, Bound.AT_MOST, SLOWEST_GET_MICROS_MAX));
+        targets.add(limit(GETS, "device reads", size, ColdTurn.DEVICE_READS, Bound.AT_MOST, READS_OF_A_GET_MAX));
+        targets.add(
+                limit(ABSENT, "device reads", size, ColdTurn.DEVICE_READS, Bound.AT_MOST, READS_OF_AN_ABSENT_KEY_MAX));
+    }
+
+    private static Series rate(RedisWorkload step, ColdSize size) {
+        return new Series(step.id(), size.column(RedisServer.VARVE), Series.PER_SECOND);
+    }
+
+    private static Series start(ColdSize size) {
+        return new Series(STORE, size.column(RedisServer.VARVE), FIRST_READ_MILLIS);
+    }
+
+    /** Returns a target for a figure divided by the same figure in another column. */
+    private static Target ratio(String title, Series ours, String column, Bound bound, double limit) {
+        return new Target(
+                title + ": " + ours.contender() + " / " + column,
+                ours,
+                List.of(new Series(ours.workload(), column, ours.figure())),
+                bound,
+                limit);
+    }
+
+    private static Target limit(
+            RedisWorkload step, String title, ColdSize size, String figure, Bound bound, double limit) {
+        String column = size.column(RedisServer.VARVE);
+        return new Target(
+                step.title() + ", " + title + ": " + column,
+                new Series(step.id(), column, figure),
+                List.of(),
+                bound,
+                limit);
+    }
+
+    private List<String> table() {
+        FigureTable table = new FigureTable(
                 String.format(
                         Locale.ROOT,
-                        "cold: %,d values of 1 KiB, %.1f times the memory of %,d MiB",
-                        keys,
-                        (double) keys * ENTRY_BYTES / mebibytes / (1 << 20),
-                        mebibytes),
-                servers);
-        for (RedisWorkload workload : List.of(LOAD, OVERWRITE)) {
-            lines.add(RedisSection.row(
-                    workload.title() + ", keys/s (slowest second against the median)",
-                    servers,
-                    server -> cell("%,.0f", workload.id(), server, Series.PER_SECOND, 1)
-                            + cell(" (%.2f)", workload.id(), server, SLOWEST_SECOND, 1)));
-        }
-        lines.add(storeRow("bytes to the device for each byte written", "%.2f", DEVICE_BYTES, servers));
-        lines.add(storeRow("bytes on the disk for each live byte", "%.2f", DISK_BYTES, servers));
+                        "cold: random values of %,d bytes, in %,d MiB of memory",
+                        settings.sizes().getFirst().valueBytes(),
+                        settings.mebibytes()),
+                settings.sizes().stream()
+                        .flatMap(size -> servers.stream().map(size::column))
+                        .toList(),
+                results);
+        addWrites(table, LOAD);
         for (RedisWorkload workload : REQUESTS) {
-            lines.add(RedisSection.row(
-                    workload.title() + ", requests/s (p99 and slowest in ms; processor time in µs)",
-                    servers,
-                    server -> cell("%,.0f", workload.id(), server, Series.PER_SECOND, 1)
-                            + cell(" (%.1f", workload.id(), server, Series.P99_MICROS, 1e3)
-                            + cell(" and %.0f", workload.id(), server, RedisLoad.SLOWEST_MICROS, 1e3)
-                            + cell("; %.0f", workload.id(), server, RedisLoad.CPU_MICROS, 1)
-                            + cell("; %.1f %% missed", workload.id(), server, CacheLookups.MISS_PERCENT, 1)
-                            + ")"));
+            String title = workload.title();
+            table.row(title + ": requests/s", workload.id(), "%,.0f", 1, Series.PER_SECOND);
+            table.latencies(title, workload.id());
+            table.row(title + ": device reads for each", workload.id(), "%.2f", 1, ColdTurn.DEVICE_READS);
+            table.row(title + ": processor time, µs", workload.id(), "%.0f", 1, RedisLoad.CPU_MICROS);
+            if (workload.isRead()) {
+                table.row(title + ": missed the hot keys, %", workload.id(), "%.1f", 1, CacheLookups.MISS_PERCENT);
+            }
         }
-        lines.add(storeRow("first read after kill -9, ms", "%,.0f", FIRST_READ_MILLIS, servers));
-        return lines;
+        String steady = "SET at " + Report.count(settings.perSecond()) + " a second";
+        table.latencies(steady, STEADY);
+        addWaits(table, steady, STEADY);
+        addWrites(table, OVERWRITE);
+        table.row(
+                "bytes on the disk for each live byte: at the end / at most",
+                STORE,
+                "%.2f",
+                1,
+                ColdTurn.DISK_BYTES,
+                ColdTurn.DISK_BYTES_MAX);
+        table.row("anonymous memory at most, MiB", STORE, "%,.0f", 1 << 20, ColdTurn.MEMORY_BYTES_MAX);
+        table.row("heap after the reads and a collection, MiB", STORE, "%,.1f", 1 << 20, ColdTurn.HEAP_BYTES);
+        table.row("first read after kill -9, ms", STORE, "%,.0f", 1, FIRST_READ_MILLIS);
+        return table.lines();
     }
 
-    private String storeRow(String title, String format, String figure, List<String> servers) {
-        return RedisSection.row(title, servers, server -> cell(format, STORE, server, figure, 1));
+    private static void addWrites(FigureTable table, RedisWorkload step) {
+        String title = step.title();
+        table.row(title + ": keys written within the time limit", step.id(), "%,.0f", 1, ColdTurn.KEYS);
+        table.row(title + ": keys/s", step.id(), "%,.0f", 1, Series.PER_SECOND);
+        table.row(title + ": slowest second against the median", step.id(), "%.2f", 1, ColdTurn.SLOWEST_SECOND);
+        table.row(title + ": bytes to the device for each byte", step.id(), "%.2f", 1, ColdTurn.DEVICE_BYTES);
+        addWaits(table, title, step.id());
     }
 
-    /** Formats a figure in a unit. Returns "" if it was not measured. */
-    private String cell(String format, String subject, String server, String figure, double unit) {
-        double value = results.median(new Series(subject, server, figure));
-        return Double.isNaN(value) ? "" : String.format(Locale.ROOT, format, value / unit);
+    private static void addWaits(FigureTable table, String title, String id) {
+        table.row(title + ": failed writes", id, "%,.0f", 1, Writers.FAILED);
+        table.row(
+                title + ": throttled for flush / merge / space, s",
+                id,
+                "%.1f",
+                1,
+                "delay-flush",
+                "delay-merge",
+                "delay-space");
+        table.row(
+                title + ": stalled for flush / segment / disk, s",
+                id,
+                "%.1f",
+                1,
+                "stall-flush",
+                "stall-segment",
+                "stall-disk");
     }
 }

@@ -1,5 +1,6 @@
 package dev.varve.bench.peers;
 
+import dev.varve.bench.harness.Latencies;
 import dev.varve.bench.harness.Processes;
 import dev.varve.cli.Failure;
 import java.io.IOException;
@@ -71,12 +72,9 @@ final class H2load implements Contender.Load {
             throw new Failure("h2load, %s: %d of %d requests failed, %d bytes of answers"
                     .formatted(operation, done - succeeded, done, dataBytes));
         }
-        long[] micros = requests.stream()
-                .mapToLong(line -> Long.parseLong(line.substring(line.lastIndexOf('\t') + 1)))
-                .sorted()
-                .toArray();
-        return new Sample((double) micros.length / seconds, (double) micros[micros.length / 2], (double)
-                micros[(int) (micros.length * 0.99)]);
+        Latencies latencies = new Latencies();
+        requests.forEach(line -> latencies.add(Long.parseLong(line.substring(line.lastIndexOf('\t') + 1)), 1));
+        return Sample.of(latencies, seconds);
     }
 
     private static long number(List<String> lines, Pattern pattern, int group) {

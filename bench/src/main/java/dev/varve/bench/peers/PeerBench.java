@@ -2,10 +2,12 @@ package dev.varve.bench.peers;
 
 import dev.varve.bench.harness.BlockDevice;
 import dev.varve.bench.harness.Commands;
+import dev.varve.bench.harness.Latencies;
 import dev.varve.bench.harness.Machine;
 import dev.varve.bench.harness.OutputDirectory;
 import dev.varve.bench.harness.Processes;
 import dev.varve.bench.harness.Results;
+import dev.varve.bench.harness.StealTime;
 import dev.varve.bench.harness.Steps;
 import dev.varve.bench.harness.Turns;
 import dev.varve.cli.Console;
@@ -110,6 +112,7 @@ public final class PeerBench implements Callable<Integer> {
         Map<String, String> facts = Machine.describe(processes.directory());
         facts.putAll(Programs.versions(processes, output.program()));
         facts.put("measured", rounds + " rounds of " + seconds + " s");
+        facts.put("percentiles", Latencies.PLAIN_RULE);
         facts.put("nodes", Integer.toString(nodes));
         PeerReport report = new PeerReport(facts, nodes, workloads, measure(processes, workloads));
         output.publish(console, "peers", report.markdown(), report.json(), Map.of("peers.svg", report.svg()));
@@ -185,8 +188,10 @@ public final class PeerBench implements Callable<Integer> {
         BlockDevice device = new BlockDevice(processes.directory());
         processes.settle();
         OptionalLong before = device.bytesWritten();
+        StealTime steal = new StealTime();
         Sample sample = contender.load().run(workload, seconds);
         Map<String, Double> figures = new HashMap<>(sample.figures());
+        figures.putAll(steal.figures());
         if (workload.storedBytes() > 0 && before.isPresent()) {
             processes.settle();
             double written = device.bytesWritten().orElseThrow() - before.getAsLong();

@@ -104,7 +104,7 @@ final class PeerReport {
     List<String> markdown() {
         List<String> lines = new ArrayList<>(report.facts());
         lines.add("");
-        lines.add("| requests/s (p50 / p99 in ms) | " + String.join(" | ", contenders) + " | Varve / etcd |");
+        lines.add("| requests/s (p50 / p99 / p99.9 in ms) | " + String.join(" | ", contenders) + " | Varve / etcd |");
         lines.add("|---|" + "---|".repeat(contenders.size() + 1));
         for (Workload workload : workloads) {
             StringBuilder row = new StringBuilder("| ").append(workload.title());
@@ -144,10 +144,11 @@ final class PeerReport {
                 ? ""
                 : String.format(
                         Locale.ROOT,
-                        "%,.0f (%.2f / %.1f)",
+                        "%,.0f (%.2f / %.1f / %.1f)",
                         perSecond,
                         results.median(new Series(workload.id(), contender, Series.P50_MICROS)) / 1e3,
-                        results.median(new Series(workload.id(), contender, Series.P99_MICROS)) / 1e3);
+                        results.median(new Series(workload.id(), contender, Series.P99_MICROS)) / 1e3,
+                        results.median(new Series(workload.id(), contender, Series.P999_MICROS)) / 1e3);
     }
 
     /** Returns all results as JSON. */

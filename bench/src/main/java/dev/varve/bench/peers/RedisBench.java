@@ -3,6 +3,7 @@ package dev.varve.bench.peers;
 import dev.varve.bench.engines.MemoryLimit;
 import dev.varve.bench.harness.BarChart;
 import dev.varve.bench.harness.Commands;
+import dev.varve.bench.harness.Latencies;
 import dev.varve.bench.harness.Machine;
 import dev.varve.bench.harness.OutputDirectory;
 import dev.varve.bench.harness.Processes;
@@ -12,6 +13,7 @@ import dev.varve.bench.harness.Results;
 import dev.varve.bench.harness.Steps;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
+import dev.varve.cli.Failure;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -44,15 +46,21 @@ import picocli.CommandLine.Option;
                     + " and each round has another order. A turn begins when the server before it is idle."
                     + " Ratios are taken within a round, and the median of the rounds is reported."
                     + " The processor time is that of the server for each request. The JSON also has that of the client."
-                    + " A row of reads also has the share of Varve's lookups that missed its cache of hot keys.",
+                    + " A row of reads also has the share of Varve's lookups that missed its cache of hot keys."
+                    + " Each key is read once before such a row, and the run fails if 2 %% of the GETs still miss.",
+            "'steady' sends 32,000 SETs a second in pipelines of 32, and to Kvrocks half of its own top rate. A latency"
+                    + " counts from the moment at which its request was due. Each turn has a new server.",
             "Each part has new servers. Those of 'strings' stay idle while the next parts run, until their memory is"
                     + " measured again. 'tenfold' compares two Varve servers, one of them with ten times the keys.",
             "'replicated' has three servers on each side: a cluster of Varve, another with --reads=lease, and a Valkey"
                     + " with two replicas. Clients use the leader. Valkey gets WAIT 1 together with each SET. The"
                     + " processor time is that of all three servers.",
-            "'cold' has random values of 1 KiB, and new stores in each round. Each server runs in a control group with"
+            "'cold' has random values, and one store on the disk at a time. Each server runs in a control group with"
                     + " little memory, which needs root and cgroups v1. Varve gets --memory; Kvrocks gets 3/16 of the"
-                    + " memory as its block cache, and three write buffers of 1/16. Eight clients load the data."
+                    + " memory as its block cache, and three write buffers of 1/16. Eight clients load the data. Then"
+                    + " come reads, SETs at a fixed rate, overwrites of a random half of the keys, and a kill. The load"
+                    + " may take 55 %% of --cold-minutes, and the overwrites 30 %%; the table says how many keys each"
+                    + " has written. Any failed write fails the run. The servers' logs are kept beside the report."
         })
 public final class RedisBench implements Callable<Integer> {
 
@@ -63,6 +71,7 @@ public final class RedisBench implements Callable<Integer> {
         strings,
         collections,
         tenfold,
+        steady,
         replicated,
         cold
     }
@@ -74,7 +83,7 @@ public final class RedisBench implements Callable<Integer> {
             names = "--parts",
             paramLabel = "PART",
             split = ",",
-            description = "Any of ${COMPLETION-CANDIDATES}. Default: all but replicated and cold.")
+            description = "Any of ${COMPLETION-CANDIDATES}. Default: strings, collections and tenfold.")
     private List<Part> parts = List.of(Part.strings, Part.collections, Part.tenfold);
 
     @Option(
@@ -103,7 +112,7 @@ public final class RedisBench implements Callable<Integer> {
             names = "--only",
             paramLabel = "REGEX",
             defaultValue = "",
-            description = "Only the rows whose titles contain this. The part 'cold' ignores it.")
+            description = "Only the rows whose titles contain this. The parts 'steady' and 'cold' ignore it.")
     private Pattern only = Pattern.compile("");
 
     @Option(
@@ -124,9 +133,46 @@ public final class RedisBench implements Callable<Integer> {
     @Option(
             names = "--cold-keys",
             paramLabel = "N",
-            defaultValue = "2000000",
-            description = "Number of keys in the part 'cold'. Default: ${DEFAULT-VALUE}.")
-    private int coldKeys;
+            split = ",",
+            description = "Numbers of keys in the part 'cold'. Larger sizes are compared with the smallest."
+                    + " Default: 2000000.")
+    private List<Integer> coldKeys = List.of(2_000_000);
+
+    @Option(
+            names = "--cold-value-bytes",
+            paramLabel = "N",
+            defaultValue = "1024",
+            description = "Bytes of a value in the part 'cold'. Default: ${DEFAULT-VALUE}.")
+    private int coldValueBytes;
+
+    @Option(
+            names = "--cold-minutes",
+            paramLabel = "N",
+            defaultValue = "50",
+            description = "Time limit for one server at one size in the part 'cold'. Default: ${DEFAULT-VALUE}.")
+    private int coldMinutes;
+
+    @Option(
+            names = "--cold-rate",
+            paramLabel = "N",
+            defaultValue = "8000",
+            description = "SETs a second of the steady writes in the part 'cold'. Default: ${DEFAULT-VALUE}.")
+    private int coldPerSecond;
+
+    @Option(
+            names = "--steady-seconds",
+            paramLabel = "N",
+            description = "Seconds of writes at a fixed rate. Default: ${DEFAULT-VALUE}, in which the part 'steady'"
+                    + " makes Varve delete three segments of its log.")
+    private int steadySeconds = SteadyPart.SECONDS;
+
+    @Option(
+            names = "--servers",
+            paramLabel = "NAME",
+            split = ",",
+            description = "Any of varve, older, valkey and kvrocks. Default: all that are there. The parts 'tenfold'"
+                    + " and 'replicated' always have Varve.")
+    private List<String> named = List.of();
 
     @Option(
             names = "--cold-memory",
@@ -161,36 +207,80 @@ public final class RedisBench implements Callable<Integer> {
         Commands.bounds("--warm-up", warmUpSeconds, 0, 600);
         Commands.bounds("--keys", keys, 100, 20_000_000);
         Commands.bounds("--idle", idleSeconds, 0, 3_600);
-        Commands.bounds("--cold-keys", coldKeys, 4_000, 1_000_000_000);
+        coldKeys.forEach(count -> Commands.bounds("--cold-keys", count, 4_000, 1_000_000_000));
+        Commands.bounds("--cold-value-bytes", coldValueBytes, 1, 64 << 10);
+        Commands.bounds("--cold-minutes", coldMinutes, 1, 1_440);
+        Commands.bounds("--cold-rate", coldPerSecond, FixedRate.PIPELINE, 1_000_000);
+        Commands.bounds("--steady-seconds", steadySeconds, 1, 3_600);
         Commands.bounds("--cold-memory", coldMebibytes, 256, 1 << 20);
+        List<RedisServer> wanted = wantedServers();
         older = older == null ? null : Programs.launcher(older);
         Processes processes = Processes.below(output.path("redis"));
         Map<String, String> facts = Machine.describe(processes.directory());
-        List<RedisServer> servers = findServers(processes, facts);
+        List<RedisServer> servers = findServers(wanted, processes, facts);
         facts.put("measured", rounds + " rounds of " + seconds + " s, " + Report.count(keys) + " keys");
+        facts.put("percentiles, unless a part names another rule", Latencies.PLAIN_RULE);
         boolean hasBullMq =
                 rows(Part.collections, RedisWorkload.COLLECTIONS).stream().anyMatch(RedisWorkload::isBullMq);
         List<String> bullMq = hasBullMq ? installBullMq(processes) : List.of();
         RedisRun run = new RedisRun(
-                processes, steps, output.program(), older, servers, rounds, seconds, warmUpSeconds, bullMq);
+                processes,
+                steps,
+                output.program(),
+                older,
+                servers,
+                rounds,
+                seconds,
+                warmUpSeconds,
+                bullMq,
+                new ArrayList<>());
         Map<Part, RedisSection> sections = new EnumMap<>(Part.class);
         try {
             measure(run, facts, sections);
         } finally { // A part that fails does not cost the results of the others.
+            if (!run.failures().isEmpty()) {
+                facts.put("**the run has failed**", String.join("; ", run.failures()));
+            }
             publish(facts, sections);
+        }
+        if (!run.failures().isEmpty()) {
+            throw new Failure("The run has failed. " + String.join("; ", run.failures()));
         }
         return ExitCode.OK;
     }
 
+    /** Returns the servers of {@code --servers}, which must all be there, or else all servers. */
+    private List<RedisServer> wantedServers() {
+        List<RedisServer> wanted = named.stream().map(RedisServer::named).toList();
+        for (RedisServer server : wanted) {
+            if (server == RedisServer.OLDER && older == null) {
+                throw new Failure("--servers names 'older'. Give its launcher by --older.");
+            }
+            if (!server.isVarve() && !Programs.isInstalled(server.program)) {
+                throw new Failure(server.program + " is not on the PATH. --help says how to install it.");
+            }
+        }
+        if (parts.contains(Part.cold) && wanted.equals(List.of(RedisServer.VALKEY))) {
+            throw new Failure("Valkey cannot hold the data of the part 'cold'. Add another server to --servers.");
+        }
+        return wanted.isEmpty() ? List.of(RedisServer.values()) : wanted;
+    }
+
     /** Returns the builds of Varve and the installed peers, and adds their versions to the facts. */
-    private List<RedisServer> findServers(Processes processes, Map<String, String> facts) {
-        List<RedisServer> servers = new ArrayList<>(List.of(RedisServer.VARVE));
-        if (older != null) {
+    private List<RedisServer> findServers(List<RedisServer> wanted, Processes processes, Map<String, String> facts) {
+        List<RedisServer> servers = new ArrayList<>();
+        if (wanted.contains(RedisServer.VARVE)) {
+            servers.add(RedisServer.VARVE);
+        }
+        if (older != null && wanted.contains(RedisServer.OLDER)) {
             steps.say(RedisServer.OLDER.title + ": building, if need be");
             servers.add(RedisServer.OLDER);
             facts.put(RedisServer.OLDER.title, Programs.describe(processes, older));
         }
         for (RedisServer peer : List.of(RedisServer.VALKEY, RedisServer.KVROCKS)) {
+            if (!wanted.contains(peer)) {
+                continue;
+            }
             if (Programs.isInstalled(peer.program)) {
                 servers.add(peer);
                 facts.put(
@@ -230,6 +320,9 @@ public final class RedisBench implements Callable<Integer> {
             if (!tenfold.isEmpty()) {
                 sections.put(Part.tenfold, inMemory.tenfold(tenfold));
             }
+            if (parts.contains(Part.steady)) {
+                sections.put(Part.steady, new SteadyPart(run, keys, steadySeconds).measure());
+            }
             List<RedisWorkload> replicated = rows(Part.replicated, ReplicatedPart.WORKLOADS);
             if (!replicated.isEmpty()) {
                 sections.put(Part.replicated, new ReplicatedPart(run, keys).measure(replicated));
@@ -249,7 +342,19 @@ public final class RedisBench implements Callable<Integer> {
             throws IOException {
         String obstacle = MemoryLimit.obstacle();
         if (obstacle == null) {
-            sections.put(Part.cold, new ColdPart(run, coldKeys, coldMebibytes).measure());
+            List<ColdSize> sizes = coldKeys.stream()
+                    .sorted()
+                    .distinct()
+                    .map(count -> new ColdSize(count, coldValueBytes))
+                    .toList();
+            ColdPart.Settings settings = new ColdPart.Settings(
+                    sizes,
+                    coldMebibytes,
+                    Duration.ofMinutes(coldMinutes),
+                    coldPerSecond,
+                    steadySeconds,
+                    output.path("redis"));
+            sections.put(Part.cold, new ColdPart(run, settings).measure());
         } else {
             steps.say("cold: left out, " + obstacle);
             facts.put("the part 'cold' is left out", obstacle);

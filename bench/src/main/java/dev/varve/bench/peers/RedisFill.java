@@ -1,23 +1,18 @@
 package dev.varve.bench.peers;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-
-import dev.varve.bench.harness.Permutation;
 import dev.varve.cli.Failure;
+import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntConsumer;
 import java.util.function.IntFunction;
+import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -28,11 +23,10 @@ import java.util.stream.Stream;
  */
 final class RedisFill {
 
-    static final int COLD_VALUE_BYTES = 1024;
-
     private static final int BATCH = 50;
     private static final int CLIENTS = 8;
     private static final int DIGITS = 12;
+    private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     /** Differs from the value that workloads write: Kvrocks writes nothing for an HSET that changes nothing. */
     private static final String VALUE = "w".repeat(KeySpace.VALUE_BYTES);
@@ -42,10 +36,11 @@ final class RedisFill {
     /**
      * The speed of a fill.
      *
+     * @param count the keys that were written, which are the first ones
      * @param perSecond keys a second
      * @param bySecond the keys that were acknowledged in each whole second
      */
-    record Speed(double perSecond, double[] bySecond) {}
+    record Speed(int count, double perSecond, double[] bySecond) {}
 
     /** Makes the commands for some numbers. */
     private interface Batch {
@@ -67,21 +62,21 @@ final class RedisFill {
         Map.of("s:", VALUE, "e:", VALUE, "n:", "0").forEach((prefix, value) -> {
             if (workloads.stream()
                     .anyMatch(workload -> workload.commands().toString().contains(" " + prefix))) {
-                var _ = fill(keys, command(List.of("MSET"), number -> Stream.of(prefix + digits(number), value)));
+                send(keys, command(List.of("MSET"), number -> Stream.of(prefix + digits(number), value)));
             }
         });
     }
 
     /** Writes the small hashes, the large one, and the large sorted set. */
     void collections(int keys) {
-        var _ = fill(keys, command(List.of("HSET", "hash"), number -> Stream.of("f:" + digits(number), VALUE)));
-        var _ = fill(keys, numbers -> {
+        send(keys, command(List.of("HSET", "hash"), number -> Stream.of("f:" + digits(number), VALUE)));
+        send(keys, numbers -> {
             List<List<String>> commands = new ArrayList<>(List.of(List.of("MULTI")));
             numbers.forEach(number -> commands.add(hash(digits(number))));
             commands.add(List.of("EXEC"));
             return commands;
         });
-        var _ = fill(
+        send(
                 keys * RedisWorkload.MEMBERS_PER_KEY,
                 command(List.of("ZADD", "board"), number -> Stream.of("" + number, "m:" + digits(number))));
     }
@@ -91,18 +86,30 @@ final class RedisFill {
         return Stream.concat(Stream.of("HSET", "user:" + number), fields).toList();
     }
 
-    /** Writes random bytes to some of the keys, in a random order and each key once. */
-    Speed cold(int keys, int written) {
-        Permutation order = new Permutation(keys);
-        return fill(
-                written,
-                command(List.of("MSET"), number -> Stream.of("c:" + digits(order.apply(number)), randomValue())));
+    /** Reads each key of a workload of reads once, so that the server has all of them in its cache. */
+    void readAll(int keys, RedisWorkload workload) {
+        List<String> words = List.of(workload.commands().getFirst().split(" ", -1));
+        List<String> read = words.getFirst().equals("MGET") ? List.of("GET", words.get(1)) : words;
+        send(
+                keys,
+                numbers -> numbers.mapToObj(number -> read.stream()
+                                .map(word -> word.replace("#", digits(number)))
+                                .toList())
+                        .toList());
     }
 
-    private static String randomValue() {
-        byte[] value = new byte[COLD_VALUE_BYTES];
-        ThreadLocalRandom.current().nextBytes(value);
-        return new String(value, ISO_8859_1);
+    /**
+     * Writes random values to some keys, or to the first of them if the time is too short. A request that fails is
+     * counted and repeated.
+     *
+     * @param numbers returns the number of the key at each place from 0 to {@code count - 1}
+     * @param progress receives the number of written keys, about once a second
+     */
+    static Speed cold(
+            Writers writers, ColdSize size, int count, IntUnaryOperator numbers, Duration time, IntConsumer progress) {
+        Batch batch = command(
+                List.of("MSET"), place -> Stream.of(ColdSize.key(numbers.applyAsInt(place)), size.randomValue()));
+        return send(writers, count, batch, time, progress);
     }
 
     private static Batch command(List<String> head, IntFunction<Stream<String>> arguments) {
@@ -110,33 +117,44 @@ final class RedisFill {
                 .toList());
     }
 
-    private Speed fill(int count, Batch batch) {
+    private void send(int count, Batch batch) {
+        Writers writers = new Writers(port);
+        var _ = send(writers, count, batch, Duration.ofDays(1), _ -> {});
+        String problem = writers.problem();
+        if (problem != null) {
+            throw new Failure("Cannot fill a server: " + problem);
+        }
+    }
+
+    private static Speed send(Writers writers, int count, Batch batch, Duration time, IntConsumer progress) {
         AtomicInteger next = new AtomicInteger();
+        AtomicInteger done = new AtomicInteger();
+        AtomicLong lastNanos = new AtomicLong(1);
         Map<Long, Integer> bySecond = new ConcurrentHashMap<>();
         long begin = System.nanoTime();
-        Callable<Void> client = () -> {
-            try (RespConnection connection = new RespConnection(port)) {
-                for (int first = next.getAndAdd(BATCH); first < count; first = next.getAndAdd(BATCH)) {
-                    int end = Math.min(count, first + BATCH);
-                    var _ = connection.call(batch.commands(IntStream.range(first, end)));
-                    bySecond.merge(
-                            TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - begin), end - first, Integer::sum);
-                }
-            }
-            return null;
-        };
-        try (ExecutorService clients = Executors.newFixedThreadPool(CLIENTS)) {
-            for (Future<Void> done : clients.invokeAll(Collections.nCopies(CLIENTS, client))) {
-                done.get();
-            }
-        } catch (ExecutionException e) {
-            throw new Failure("Cannot fill a server: " + e.getMessage(), e);
-        } catch (InterruptedException e) {
-            throw new Failure("Interrupted.", e);
-        }
-        double seconds = (System.nanoTime() - begin) / 1e9;
+        writers.run(
+                CLIENTS,
+                client -> {
+                    while (System.nanoTime() - begin < time.toNanos() && next.get() < count) {
+                        int first = next.getAndAdd(BATCH);
+                        int end = Math.min(count, first + BATCH);
+                        if (first < end) {
+                            List<List<String>> commands = batch.commands(IntStream.range(first, end));
+                            while (!client.send(commands)) {
+                                LockSupport.parkNanos(RETRY_NANOS);
+                            }
+                            long nanos = System.nanoTime() - begin;
+                            bySecond.merge(TimeUnit.NANOSECONDS.toSeconds(nanos), end - first, Integer::sum);
+                            lastNanos.accumulateAndGet(nanos, Math::max);
+                            done.addAndGet(end - first);
+                        }
+                    }
+                },
+                () -> progress.accept(done.get()));
+        double seconds = lastNanos.get() / 1e9;
         return new Speed(
-                count / seconds,
+                done.get(),
+                done.get() / seconds,
                 LongStream.range(0, (long) seconds)
                         .mapToDouble(second -> bySecond.getOrDefault(second, 0))
                         .toArray());

@@ -1,13 +1,16 @@
 package dev.varve.bench.peers;
 
+import dev.varve.bench.harness.Latencies;
 import dev.varve.bench.harness.Processes;
 import dev.varve.bench.harness.Series;
+import dev.varve.bench.harness.StealTime;
 import dev.varve.cli.Failure;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.IntUnaryOperator;
 import java.util.stream.Stream;
 
 /** Runs a {@link ClosedLoop} or BullMQ on one server. */
@@ -16,9 +19,6 @@ final class RedisLoad {
     /** The processor time of the server for each request, in microseconds. */
     static final String CPU_MICROS = "cpuMicros";
 
-    /** The latency of the slowest request. */
-    static final String SLOWEST_MICROS = "slowestMicros";
-
     private static final int FIRST_JOBS = 2_000;
     private static final long SECONDS_MAX = 600;
     private static final String LINE_END = "\",?\"?";
@@ -26,6 +26,7 @@ final class RedisLoad {
     private final Processes processes;
     private final RedisService server;
     private final int keys;
+    private final IntUnaryOperator numbering;
     private final List<String> bullMq;
 
     /** The last rate of BullMQ, from which the number of its jobs follows. */
@@ -36,6 +37,12 @@ final class RedisLoad {
      * @param bullMq the command that runs BullMQ, without its port and number of jobs
      */
     RedisLoad(Processes processes, RedisService server, int keys, List<String> bullMq) {
+        this(processes, server, keys, IntUnaryOperator.identity(), bullMq);
+    }
+
+    /** @param numbering turns a number below {@code keys} into the number of a key */
+    RedisLoad(Processes processes, RedisService server, int keys, IntUnaryOperator numbering, List<String> bullMq) {
+        this.numbering = numbering;
         this.processes = processes;
         this.server = server;
         this.keys = keys;
@@ -57,15 +64,11 @@ final class RedisLoad {
         return figures;
     }
 
-    /** Sends each command of a workload so many times. Returns the figures by name. */
-    Map<String, Double> send(RedisWorkload workload, int requests) {
-        return send(workload, requests, SECONDS_MAX);
-    }
-
-    /** The limits hold for the first command. The others are sent as often. */
-    private Map<String, Double> send(RedisWorkload workload, long requestsMax, double secondsMax) {
+    /** Returns the figures by name. The limits hold for the first command. The others are sent as often. */
+    Map<String, Double> send(RedisWorkload workload, long requestsMax, double secondsMax) {
         CacheLookups lookups = workload.isRead() ? CacheLookups.of(processes, server) : null;
         double before = server.cpuMicros();
+        StealTime steal = new StealTime();
         Map<String, Double> figures = new HashMap<>();
         long requests = requestsMax;
         double seconds = 0;
@@ -79,6 +82,7 @@ final class RedisLoad {
         double all = (double) requests * workload.commands().size();
         figures.put(Series.PER_SECOND, all / seconds);
         figures.put(CPU_MICROS, (server.cpuMicros() - before) / all);
+        figures.putAll(steal.figures());
         if (lookups != null) {
             figures.putAll(CacheLookups.of(processes, server).since(lookups));
         }
@@ -90,22 +94,23 @@ final class RedisLoad {
                 command.replace("VALUE", "v".repeat(KeySpace.VALUE_BYTES)).split(" ", -1));
         try {
             List<List<String>> after = workload.isRead() ? List.of() : server.afterWrite();
-            return new ClosedLoop(words, after, workload.pipeline(), keys * workload.spread())
+            return new ClosedLoop(words, after, workload.pipeline(), keys * workload.spread(), numbering)
                     .run(server.port(), workload.clients(), requests, seconds);
         } catch (IOException | UncheckedIOException e) {
             throw new Failure("Cannot run '" + workload.title() + "': " + e.getMessage(), e);
         }
     }
 
-    /** Parses BullMQ's last line: name, requests a second, then the mean, minimum, p50, p95, p99 and maximum in ms. */
+    /** Parses BullMQ's last line: name, requests a second, then mean, minimum, p50, p99, p99.9 and maximum in ms. */
     static Map<String, Double> parse(List<String> lines) {
         String[] fields = lines.isEmpty() ? new String[0] : lines.getLast().split(LINE_END, -1);
         try {
             Map<String, Double> figures = new HashMap<>();
             figures.put(Series.PER_SECOND, Double.valueOf(fields[2]));
             figures.put(Series.P50_MICROS, 1e3 * Double.parseDouble(fields[5]));
-            figures.put(Series.P99_MICROS, 1e3 * Double.parseDouble(fields[7]));
-            figures.put(SLOWEST_MICROS, 1e3 * Double.parseDouble(fields[8]));
+            figures.put(Series.P99_MICROS, 1e3 * Double.parseDouble(fields[6]));
+            figures.put(Series.P999_MICROS, 1e3 * Double.parseDouble(fields[7]));
+            figures.put(Latencies.SLOWEST_MICROS, 1e3 * Double.parseDouble(fields[8]));
             return figures;
         } catch (ArrayIndexOutOfBoundsException | NumberFormatException e) {
             throw new Failure("BullMQ gave no result: " + String.join(" | ", lines), e);

@@ -6,6 +6,7 @@ import dev.varve.cli.Failure;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -15,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 /** A running server for Redis clients. Closing kills it and removes its data. */
 final class RedisProcess implements RedisService {
 
-    private static final long START_NANOS = TimeUnit.SECONDS.toNanos(60);
+    private static final long START_NANOS = TimeUnit.MINUTES.toNanos(5);
     private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
     private final Processes processes;
@@ -23,6 +24,9 @@ final class RedisProcess implements RedisService {
     private final int port = ServerStarter.freePort();
     private final List<String> command;
     private Process process;
+
+    /** A restarted server has a log of its own, so that the first one is kept. */
+    private String logName;
 
     /** Makes the command that starts a server. */
     interface Launch {
@@ -37,6 +41,7 @@ final class RedisProcess implements RedisService {
     RedisProcess(Processes processes, String name, Launch launch) throws IOException {
         this.processes = processes;
         this.name = name;
+        this.logName = name;
         Files.createDirectories(processes.directory().resolve(name));
         command = launch.command(name, port);
         process = processes.start(name, command);
@@ -55,7 +60,8 @@ final class RedisProcess implements RedisService {
         while (!RespConnection.ask(port, words).startsWith(reply)) {
             if (!process.isAlive() || System.nanoTime() - begin > START_NANOS) {
                 processes.kill(process);
-                throw new Failure(name + " does not answer " + String.join(" ", words) + ": " + processes.tail(name));
+                throw new Failure(
+                        name + " does not answer " + String.join(" ", words) + ": " + processes.tail(logName));
             }
             LockSupport.parkNanos(POLL_NANOS);
         }
@@ -65,13 +71,22 @@ final class RedisProcess implements RedisService {
     double millisToFirstRead(String key) {
         processes.kill(process);
         long begin = System.nanoTime();
-        process = processes.start(name, command);
+        logName = name + "-restarted";
+        process = processes.start(logName, command);
         await("$", "GET", key);
         double millis = (System.nanoTime() - begin) / 1e6;
         if (!RespConnection.ask(port, "EXISTS", key).equals(":1")) {
             throw new Failure(name + " has lost the key " + key + ".");
         }
         return millis;
+    }
+
+    /** Copies the logs of the server into a directory. */
+    void copyLogs(Path target) throws IOException {
+        for (String each : List.of(name, logName)) {
+            Path log = processes.log(each);
+            Files.copy(log, target.resolve(log.getFileName()), StandardCopyOption.REPLACE_EXISTING);
+        }
     }
 
     @Override

@@ -25,7 +25,7 @@ final class RedisRounds implements AutoCloseable {
     private final Map<String, Entrant> entrants = new LinkedHashMap<>();
     private final Results results = new Results();
 
-    private record Entrant(RedisServer server, RedisService process, RedisLoad load) {}
+    private record Entrant(RedisServer server, RedisService process, RedisLoad load, int keys) {}
 
     /** Starts the servers of a column. */
     interface Start {
@@ -56,7 +56,7 @@ final class RedisRounds implements AutoCloseable {
         run.steps().say(part + ": filling " + title);
         RedisService process = start.start(part + "-" + entrants.size());
         RedisLoad load = new RedisLoad(run.processes(), process, keys, run.bullMq());
-        entrants.put(title, new Entrant(server, process, load));
+        entrants.put(title, new Entrant(server, process, load, keys));
         if (!Collections.disjoint(workloads, RedisWorkload.STRINGS)) {
             new RedisFill(process.port()).strings(keys, workloads);
         }
@@ -88,13 +88,24 @@ final class RedisRounds implements AutoCloseable {
                 for (Map.Entry<String, Entrant> each : order) {
                     Entrant entrant = each.getValue();
                     if (entrant.server().runs(workload)) {
-                        round.add(workload.id(), each.getKey(), entrant.load().run(workload, run.seconds()));
+                        round.add(workload.id(), each.getKey(), turn(each.getKey(), entrant, workload));
                         entrant.process().awaitIdle(); // Its background work would slow the next server.
                     }
                 }
             }
             results.add(round);
         }
+    }
+
+    private Map<String, Double> turn(String title, Entrant entrant, RedisWorkload workload) {
+        if (workload.isRead()) { // Random reads alone would fill the cache too slowly.
+            new RedisFill(entrant.process().port()).readAll(entrant.keys(), workload);
+        }
+        Map<String, Double> figures = entrant.load().run(workload, run.seconds());
+        if (entrant.server() == RedisServer.VARVE && RedisWorkload.STRINGS.contains(workload)) {
+            run.failIf(part + ", " + title + ", " + workload.title(), CacheLookups.problemInMemory(figures));
+        }
+        return figures;
     }
 
     /** Takes a figure of each server once, and adds it to the last round. */
@@ -114,7 +125,8 @@ final class RedisRounds implements AutoCloseable {
 
     /** Returns the medians of all workloads, line by line. */
     List<String> table() {
-        List<String> lines = RedisSection.head(part + ": requests/s (p99 in ms; processor time in µs)", titles());
+        List<String> lines =
+                RedisSection.head(part + ": requests/s (p99 / p99.9 in ms; processor time in µs)", titles());
         workloads.forEach(
                 workload -> lines.add(RedisSection.row(workload.title(), titles(), title -> cell(workload, title))));
         return lines;
@@ -128,9 +140,10 @@ final class RedisRounds implements AutoCloseable {
         double missed = median.applyAsDouble(CacheLookups.MISS_PERCENT);
         return String.format(
                 Locale.ROOT,
-                "%,.0f (%.1f; %.1f%s)",
+                "%,.0f (%.1f / %.1f; %.1f%s)",
                 median.applyAsDouble(Series.PER_SECOND),
                 median.applyAsDouble(Series.P99_MICROS) / 1e3,
+                median.applyAsDouble(Series.P999_MICROS) / 1e3,
                 median.applyAsDouble(RedisLoad.CPU_MICROS),
                 Double.isNaN(missed) ? "" : String.format(Locale.ROOT, "; %.1f %% missed", missed));
     }

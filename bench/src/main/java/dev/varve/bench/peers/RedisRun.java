@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param servers the builds of Varve, and the peers that are installed
  * @param seconds the length of each measurement
  * @param bullMq the command that runs BullMQ, without its port and number of jobs
+ * @param failures receives what makes the run fail once its report is written
  */
 record RedisRun(
         Processes processes,
@@ -24,7 +25,16 @@ record RedisRun(
         int rounds,
         int seconds,
         int warmUpSeconds,
-        List<String> bullMq) {
+        List<String> bullMq,
+        List<String> failures) {
+
+    /** Makes the run fail at its end, unless the problem is null. */
+    void failIf(String where, @Nullable String problem) {
+        if (problem != null) {
+            steps.say(where + ": " + problem);
+            failures.add(where + ": " + problem);
+        }
+    }
 
     /** Returns the launcher for a build of Varve. Peers ignore it. */
     Path launcher(RedisServer server) {

@@ -1,6 +1,7 @@
 package dev.varve.bench.peers;
 
 import dev.varve.bench.harness.ServerStarter;
+import dev.varve.cli.Failure;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
@@ -18,6 +19,15 @@ enum RedisServer {
     RedisServer(String title, String program) {
         this.title = title;
         this.program = program;
+    }
+
+    /** Returns the server that {@code --servers} names. */
+    static RedisServer named(String name) {
+        return Stream.of(values())
+                .filter(server -> server.name().equalsIgnoreCase(name))
+                .findFirst()
+                .orElseThrow(() ->
+                        new Failure("There is no server '" + name + "'; there are varve, older, valkey and kvrocks."));
     }
 
     boolean isVarve() {

@@ -42,21 +42,22 @@ interface RedisService extends Closeable {
                 .sum();
     }
 
-    /** Waits until the servers have finished their flushes, merges and compilations, or for ten seconds. */
-    default void awaitIdle() {
-        awaitIdle(servers());
+    /** Waits until the servers have finished their flushes, merges and compilations. False after ten seconds. */
+    default boolean awaitIdle() {
+        return awaitIdle(servers());
     }
 
     /** A server with a child is not idle: Valkey rewrites its log in a child process. */
-    static void awaitIdle(List<Process> servers) {
+    static boolean awaitIdle(List<Process> servers) {
         for (int i = 0; i < IDLE_LOOKS_MAX; i++) {
             double before = cpuMicros(servers);
             LockSupport.parkNanos(IDLE_LOOK_NANOS);
             if (cpuMicros(servers) - before <= IDLE_MICROS_MAX * servers.size()
                     && servers.stream().flatMap(Process::children).findAny().isEmpty()) {
-                return;
+                return true;
             }
         }
+        return false;
     }
 
     default long anonymousBytes() {

@@ -1,5 +1,6 @@
 package dev.varve.bench.peers;
 
+import dev.varve.bench.harness.Latencies;
 import dev.varve.bench.harness.Processes;
 import dev.varve.cli.Failure;
 import java.io.IOException;
@@ -8,14 +9,17 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Collectors;
 
 /** Generates load over HTTP/1.1 with {@code wrk}: random keys, and values of random letters. */
 final class Wrk implements Contender.Load {
 
     private static final List<String> SCRIPTS = List.of("requests.lua", "varve.lua", "etcd.lua");
     private static final String RESULT = "RESULT ";
-    private static final int FIELDS = 6;
+    private static final String LATENCY = "LATENCY ";
+    private static final int FIELDS = 4;
     private static final int GRACE_SECONDS = 30;
 
     private final Processes processes;
@@ -50,7 +54,7 @@ final class Wrk implements Contender.Load {
 
     @Override
     public Sample run(Workload workload, int seconds) {
-        return parse(generate(workload, seconds), workload.operation());
+        return parse(generate(workload, seconds), workload);
     }
 
     private List<String> generate(Workload workload, int seconds) {
@@ -71,12 +75,41 @@ final class Wrk implements Contender.Load {
         return processes.run("wrk", command, seconds + GRACE_SECONDS);
     }
 
-    /** Parses the line that the script printed. */
-    static Sample parse(List<String> lines, Operation operation) {
-        String[] fields = fields(lines, operation);
-        double seconds = Double.parseDouble(fields[1]) / 1e6;
-        return new Sample(
-                Long.parseLong(fields[0]) / seconds, Double.parseDouble(fields[4]), Double.parseDouble(fields[5]));
+    /** Parses the lines that the script printed. */
+    static Sample parse(List<String> lines, Workload workload) {
+        String[] fields = fields(lines, workload.operation());
+        long requests = Long.parseLong(fields[0]);
+        long micros = Long.parseLong(fields[1]);
+        long connections = workload.clients();
+        Latencies latencies =
+                measured(lines, requests < connections ? Long.MAX_VALUE : micros / (requests / connections));
+        if (latencies.count() != requests) {
+            throw new Failure("wrk has " + latencies.count() + " latencies for " + requests + " requests. This version"
+                    + " of wrk may correct latencies in another way than version 4.1 does.");
+        }
+        return Sample.of(latencies, micros / 1e6);
+    }
+
+    /**
+     * Removes the latencies that wrk has added for requests that a waiting client did not send. For each latency, wrk
+     * adds those that are shorter by a multiple of the interval, as long as they exceed the interval. So the added
+     * count of a latency is the reported count of the latency that is one interval longer.
+     *
+     * @param intervalMicros the mean time between two requests of a connection
+     */
+    private static Latencies measured(List<String> lines, long intervalMicros) {
+        Map<Long, Long> reported = lines.stream()
+                .filter(line -> line.startsWith(LATENCY))
+                .map(line -> line.split(" ", -1))
+                .collect(Collectors.toMap(words -> Long.valueOf(words[1]), words -> Long.valueOf(words[2])));
+        Latencies latencies = new Latencies();
+        reported.forEach((micros, count) -> {
+            long added = micros > intervalMicros ? reported.getOrDefault(micros + intervalMicros, 0L) : 0;
+            if (count > added) {
+                latencies.add(micros, count - added);
+            }
+        });
+        return latencies;
     }
 
     /** Returns the fields of the line that the script printed, if all requests succeeded. */

@@ -8,7 +8,7 @@
  * round. {@link dev.varve.bench.harness.Results} computes the medians.
  *
  * <p>{@link dev.varve.bench.peers.RedisBench} compares servers by Redis clients, which a
- * {@link dev.varve.bench.peers.ClosedLoop} plays.
+ * {@link dev.varve.bench.peers.ClosedLoop} plays, or a {@link dev.varve.bench.peers.FixedRate}.
  *
  * <p>The other load generators are C programs, because they share the processors with the servers:
  * {@link dev.varve.bench.peers.Wrk} for HTTP/1.1 and {@link dev.varve.bench.peers.H2load} for gRPC.

@@ -73,11 +73,15 @@ function request()
     return pool[math.random(poolSize)]
 end
 
--- One line for the program that started wrk: requests, microseconds, bytes, failures, p50 and p99 in microseconds.
+-- For the program that started wrk: one line with requests, microseconds, bytes and failures, and one line for each
+-- latency in microseconds with its count.
 function done(summary, latency)
     local e = summary.errors
-    io.write(string.format("RESULT %d %d %d %d %d %d\n", summary.requests, summary.duration, summary.bytes,
-        e.connect + e.read + e.write + e.status + e.timeout, latency:percentile(50), latency:percentile(99)))
+    for i = 1, #latency do
+        io.write(string.format("LATENCY %d %d\n", latency(i)))
+    end
+    io.write(string.format("RESULT %d %d %d %d\n", summary.requests, summary.duration, summary.bytes,
+        e.connect + e.read + e.write + e.status + e.timeout))
 end
 
 return requests

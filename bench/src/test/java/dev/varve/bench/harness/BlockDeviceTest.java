@@ -34,4 +34,9 @@ class BlockDeviceTest {
         }
         assertThat(BlockDevice.allocatedBytes(directory) - empty).isBetween(1L << 20, 2L << 20);
     }
+
+    @Test
+    void theReadsAreCounted() {
+        assertThat(BlockDevice.reads(LINES, "254", "0")).hasValue(15_676);
+    }
 }

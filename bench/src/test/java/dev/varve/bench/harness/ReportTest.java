@@ -59,4 +59,17 @@ class ReportTest {
         }
         return new Report(Map.of("disk", "vda"), results, List.of(TWICE));
     }
+
+    @Test
+    void theStealTimeOfAllMeasurementsIsReported() {
+        Results.Round round = new Results.Round(0);
+        long[] before = {10, 0, 10, 10, 0, 0, 0, 5};
+        round.add("a", "x", StealTime.figures(before, new long[] {60, 0, 30, 30, 0, 0, 0, 15}));
+        round.add("a", "y", StealTime.figures(before, new long[] {60, 0, 30, 40, 0, 0, 0, 5}));
+        round.add("b", "x", StealTime.figures(before, before));
+        Results measured = new Results();
+        measured.add(round);
+        assertThat(new Report(Map.of(), measured, List.of()).facts())
+                .contains("- steal time during a measurement: 5.00 % on average, 10.00 % at most");
+    }
 }

@@ -30,4 +30,13 @@ class CacheLookupsTest {
                 .extracting(RedisWorkload::title)
                 .containsExactly("HGET", "HGETALL of ten fields");
     }
+
+    @Test
+    void aRowInMemoryFailsFromTwoPercentOfMisses() {
+        assertThat(CacheLookups.problemInMemory(Map.of())).isNull();
+        assertThat(CacheLookups.problemInMemory(Map.of(CacheLookups.MISS_PERCENT, 1.99)))
+                .isNull();
+        assertThat(CacheLookups.problemInMemory(Map.of(CacheLookups.MISS_PERCENT, 2.0)))
+                .startsWith("2.00 % of the lookups missed the cache");
+    }
 }

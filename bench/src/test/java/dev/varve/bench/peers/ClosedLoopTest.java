@@ -50,7 +50,8 @@ class ClosedLoopTest {
             assertThat(RespConnection.ask(port, "EXISTS", "k:" + RedisFill.digits(11)))
                     .isEqualTo(":1");
 
-            ClosedLoop confirmed = new ClosedLoop(List.of("INCR", "a"), List.of(List.of("RPUSH", "ends", "x")), 4, 1);
+            ClosedLoop confirmed = new ClosedLoop(
+                    List.of("INCR", "a"), List.of(List.of("RPUSH", "ends", "x")), 4, 1, number -> number);
             assertThat(confirmed.run(port, 1, 20, 600)).containsEntry(ClosedLoop.REQUESTS, 20.0);
             assertThat(RespConnection.ask(port, "LLEN", "ends")).isEqualTo(":5");
             assertThatThrownBy(() -> new ClosedLoop(List.of("INCR", "list"), 1, 1).run(port, 1, 1, 600))

@@ -5,34 +5,58 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.cli.Failure;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Parses sample output of the load generators. */
 class LoadOutputTest {
 
+    private static final Workload PUT = new Workload(Operation.PUT, 1);
+
+    /** The interval is 200 µs. For each request of 1,000 µs, wrk has added one of 800, 600 and 400 µs. */
+    private static final List<String> CORRECTED = List.of(
+            "Running 2s test @ http://127.0.0.1:8080",
+            "LATENCY 150 9849",
+            "LATENCY 200 100",
+            "LATENCY 400 51",
+            "LATENCY 600 50",
+            "LATENCY 800 50",
+            "LATENCY 1000 50");
+
+    private static List<String> withResult(String result) {
+        return Stream.concat(CORRECTED.stream(), Stream.of(result)).toList();
+    }
+
     @Test
-    void aResultOfWrkIsRead() {
-        List<String> lines =
-                List.of("Running 2s test @ http://127.0.0.1:8080", "RESULT 30000 2000000 900000 0 640 2100");
-        assertThat(Wrk.parse(lines, Operation.PUT)).isEqualTo(new Sample(15_000, 640, 2100));
+    void aResultOfWrkIsReadWithoutTheLatenciesThatItAdds() {
+        assertThat(Wrk.parse(withResult("RESULT 10000 2000000 900000 0"), PUT))
+                .isEqualTo(new Sample(5_000, 150, 200, 1_000));
+    }
+
+    @Test
+    void aRunOfWrkWhoseLatenciesAreNotThoseOfItsRequestsIsRefused() {
+        assertThatThrownBy(() -> Wrk.parse(withResult("RESULT 10000 2100000 900000 0"), PUT))
+                .isInstanceOf(Failure.class)
+                .hasMessageContaining("10150 latencies for 10000 requests");
     }
 
     @Test
     void aRunOfWrkInWhichARequestFailedIsRefused() {
-        assertThatThrownBy(() -> Wrk.parse(List.of("RESULT 30000 2000000 900000 1 640 2100"), Operation.PUT))
+        assertThatThrownBy(() -> Wrk.parse(List.of("RESULT 30000 2000000 900000 1"), PUT))
                 .isInstanceOf(Failure.class)
                 .hasMessageContaining("1 of 30000 requests failed");
     }
 
     @Test
     void aRunOfWrkWhoseAnswersAreTooShortForTheValuesIsRefused() {
-        assertThatThrownBy(() -> Wrk.parse(List.of("RESULT 30000 2000000 900000 0 640 2100"), Operation.GET))
-                .isInstanceOf(Failure.class);
+        assertThatThrownBy(() -> Wrk.parse(List.of("RESULT 30000 2000000 900000 0"), new Workload(Operation.GET, 1)))
+                .isInstanceOf(Failure.class)
+                .hasMessageContaining("900000 bytes of answers");
     }
 
     @Test
     void aRunOfWrkWithoutAResultIsRefused() {
-        assertThatThrownBy(() -> Wrk.parse(List.of("unable to connect"), Operation.PUT))
+        assertThatThrownBy(() -> Wrk.parse(List.of("unable to connect"), PUT))
                 .isInstanceOf(Failure.class)
                 .hasMessageContaining("unable to connect");
     }
@@ -41,7 +65,7 @@ class LoadOutputTest {
     void aResultOfH2loadIsRead() {
         List<String> requests = List.of("1000\t200\t300", "1100\t200\t100", "1200\t200\t200", "1300\t200\t400");
         assertThat(H2load.parse(h2load(4, 4, 4 * 45), requests, Operation.PUT, 2))
-                .isEqualTo(new Sample(2, 300, 400));
+                .isEqualTo(new Sample(2, 200, 400, 400));
     }
 
     @Test

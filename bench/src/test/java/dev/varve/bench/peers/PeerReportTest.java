@@ -21,10 +21,10 @@ class PeerReportTest {
         }
         for (Workload workload : Workload.ALL) {
             for (String contender : List.of(Contender.VARVE, Contender.ETCD_GRPC, Contender.ETCD_JSON)) {
-                round.add(workload.id(), contender, new Sample(9, 100, 200).figures());
+                round.add(workload.id(), contender, new Sample(9, 100, 200, 300).figures());
             }
         }
-        round.add("get-64", Contender.NETTY, new Sample(90, 10, 20).figures());
+        round.add("get-64", Contender.NETTY, new Sample(90, 10, 20, 30).figures());
         Results results = new Results();
         results.add(round);
         List<String> lines = new PeerReport(new LinkedHashMap<>(), 1, Workload.ALL, results).markdown();
@@ -33,7 +33,8 @@ class PeerReportTest {
                         "| durable put, 1 client / append + fdatasync, a preallocated file | ≥ 0.90 | 0.90 (0.90 to 0.90) | reached |",
                         "| durable put, 64 clients / etcd | ≥ 2.00 | 1.00 (1.00 to 1.00) | **missed** |",
                         "| get, 64 clients / bare Netty | ≥ 0.50 | 0.10 (0.10 to 0.10) | **missed** |",
-                        "| get, 64 clients | 9 (0.10 / 0.2) | 9 (0.10 / 0.2) | 9 (0.10 / 0.2) | 90 (0.01 / 0.0) | 1.00 |");
+                        "| get, 64 clients | 9 (0.10 / 0.2 / 0.3) | 9 (0.10 / 0.2 / 0.3) | 9 (0.10 / 0.2 / 0.3) |"
+                                + " 90 (0.01 / 0.0 / 0.0) | 1.00 |");
     }
 
     @Test
@@ -42,7 +43,7 @@ class PeerReportTest {
         for (Workload workload : Workload.ALL) {
             for (String contender : List.of(Contender.VARVE, Contender.ETCD_GRPC, Contender.ETCD_JSON)) {
                 Map<String, Double> figures =
-                        new HashMap<>(new Sample(contender.equals(Contender.VARVE) ? 40 : 10, 100, 200).figures());
+                        new HashMap<>(new Sample(contender.equals(Contender.VARVE) ? 40 : 10, 100, 200, 300).figures());
                 figures.put(Sample.DEVICE_BYTES, 1.25);
                 round.add(workload.id(), contender, figures);
             }
@@ -81,7 +82,15 @@ class PeerReportTest {
 
     @Test
     void aSampleNamesItsFigures() {
-        assertThat(new Sample(1, 2, 3).figures())
-                .isEqualTo(Map.of(Series.PER_SECOND, 1.0, Series.P50_MICROS, 2.0, Series.P99_MICROS, 3.0));
+        assertThat(new Sample(1, 2, 3, 4).figures())
+                .isEqualTo(Map.of(
+                        Series.PER_SECOND,
+                        1.0,
+                        Series.P50_MICROS,
+                        2.0,
+                        Series.P99_MICROS,
+                        3.0,
+                        Series.P999_MICROS,
+                        4.0));
     }
 }
