@@ -77,6 +77,7 @@ final class NodeInternals {
             ReadIndexRequest.class);
     private static final Field REPLICATOR_LOCK = field(ThreadId.class, "lock");
     private static final Field NEXT_INDEX = field(Replicator.class, "nextIndex");
+    private static final Field REPLICATOR_STATE = field(Replicator.class, "state");
     private static final Field HEARTBEAT_TIMER = field(Replicator.class, "heartbeatTimer");
     private static final Method HEARTBEAT = method(Replicator.class, "sendHeartbeat", ThreadId.class);
     private static final Field READ_SCANNER = field(ReadOnlyServiceImpl.class, "scheduledExecutorService");
@@ -211,9 +212,24 @@ final class NodeInternals {
         return (ReentrantLock) read(REPLICATOR_LOCK, replicator);
     }
 
-    /** Returns the index after the last one that a replicator believes its follower to have. Needs its lock. */
+    /** Returns the index after the last one that a replicator believes its follower to have. Its lock keeps it. */
     static long nextIndex(ThreadId replicator) {
         return (long) read(NEXT_INDEX, replicator.getData());
+    }
+
+    /**
+     * Returns the last index that all connected followers have, or {@link Long#MAX_VALUE} if there is none. A follower
+     * that has failed to answer, or has refused entries, counts again after its next success. Takes no lock: both
+     * fields of a replicator are volatile.
+     */
+    long replicatedIndex() {
+        long index = Long.MAX_VALUE;
+        for (ThreadId replicator : replicators().listReplicators()) {
+            if (read(REPLICATOR_STATE, replicator.getData()) == Replicator.State.Replicate) {
+                index = Math.min(index, nextIndex(replicator) - 1);
+            }
+        }
+        return index;
     }
 
     private static Object create(Constructor<?> constructor, Object... arguments) {

@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Caches the last entries of the log and their positions, up to a number of bytes. So the log need not be read for
- * entries that are applied next, or that a briefly disconnected follower requests. Thread-safe.
+ * entries that are applied next, or that a lagging follower requests. Entries that nobody needs are dropped early,
+ * since the garbage collector would otherwise copy and promote every one. Thread-safe.
  */
 final class RecentEntries {
 
@@ -78,6 +79,23 @@ final class RecentEntries {
         for (long capacity = capacityBytes.getAsLong(); bytes > capacity; ) {
             remove(first++);
         }
+    }
+
+    /** Removes the entries below this index. */
+    synchronized void dropBefore(long firstKept) {
+        while (first < Math.min(next, firstKept)) {
+            remove(first++);
+        }
+    }
+
+    /** Returns the number of entries. */
+    synchronized int size() {
+        return entries.size();
+    }
+
+    /** Returns the approximate memory of the entries. */
+    synchronized long bytes() {
+        return bytes;
     }
 
     /** Removes the entries above this index. */

@@ -73,6 +73,9 @@ public final class ReplicaNode implements AutoCloseable {
     /** Grace period in which truncated entries stay readable, for readers that JRaft had already sent there. */
     private static final int TRUNCATED_MILLIS = 1000;
 
+    /** With less memory for recent entries, dropping them waits for the next check. So it costs most writes nothing. */
+    private static final long TRIMMED_BYTES_MIN = 32 << 10;
+
     /** Pause between two requests for pre-votes, while the other members of a new group are still starting. */
     private static final int STAND_MILLIS = 20;
 
@@ -257,7 +260,7 @@ public final class ReplicaNode implements AutoCloseable {
                 () -> node.getLeaderId() != null,
                 task -> transport.schedule(() -> onPool(task), options.electionMillis()));
         this.applier = new ReplicaStateMachine(store, storage, members, leader, new Events());
-        this.shortcuts = new Shortcuts(node, storage::isRecent);
+        this.shortcuts = new Shortcuts(node, storage::knowsTerm);
         this.notices = new CommitNotices(shortcuts::lastIndex, shortcuts::followers, transport::schedule);
         this.changes = new GroupChanges(node, state.log());
         this.reads = new ReadIndex(node, shortcuts, this::onPool);
@@ -345,7 +348,17 @@ public final class ReplicaNode implements AutoCloseable {
         truncation.look();
         memory.look();
         largeEntries.look();
-        storage.trimRecent();
+        trimRecent();
+    }
+
+    /** Drops the entries from memory that this node has applied, and that its connected followers have. */
+    private void trimRecent() {
+        storage.trimRecent(Math.min(state.appliedIndex(), node.internals.replicatedIndex()));
+    }
+
+    /** For tests. */
+    VarveLogStorage storage() {
+        return storage;
     }
 
     private static void closeQuietly(Closeable each) {
@@ -520,6 +533,9 @@ public final class ReplicaNode implements AutoCloseable {
             }
             listener.applied();
             truncation.applied(bytes);
+            if (storage.recentBytes() >= TRIMMED_BYTES_MIN) {
+                trimRecent();
+            }
         }
 
         @Override

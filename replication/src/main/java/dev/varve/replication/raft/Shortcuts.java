@@ -47,16 +47,16 @@ final class Shortcuts implements Shortcut {
 
     private final RaftNode node;
     private final NodeInternals internals;
-    private final LongPredicate isRecent;
+    private final LongPredicate logKnowsTerm;
 
     /** The end of the log at the start. JRaft does not load those entries into its memory. */
     private final long startIndex;
 
-    /** @param isRecent returns whether the log knows the term of an entry without its lock or its disk */
-    Shortcuts(RaftNode node, LongPredicate isRecent) {
+    /** @param logKnowsTerm returns whether the log knows the term of an entry without its lock or its disk */
+    Shortcuts(RaftNode node, LongPredicate logKnowsTerm) {
         this.node = node;
         this.internals = node.internals;
-        this.isRecent = isRecent;
+        this.logKnowsTerm = logKnowsTerm;
         this.startIndex = node.log.lastIndex();
     }
 
@@ -215,7 +215,7 @@ final class Shortcuts implements Shortcut {
 
     /** JRaft keeps an entry that it has appended in memory at least until it is applied. */
     private boolean knowsTerm(long index) {
-        return index > Math.max(startIndex, internals.applier().getLastAppliedIndex()) || isRecent.test(index);
+        return index > Math.max(startIndex, internals.applier().getLastAppliedIndex()) || logKnowsTerm.test(index);
     }
 
     private static boolean attempt(Lock lock, BooleanSupplier isUsual, Runnable task) {

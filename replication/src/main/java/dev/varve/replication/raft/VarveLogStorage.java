@@ -107,9 +107,23 @@ public final class VarveLogStorage implements LogStorage {
         this.later = later;
     }
 
-    /** Drops the recent entries for which there is no memory any more. */
-    void trimRecent() {
+    /**
+     * Drops the recent entries below an index, and those for which there is no memory any more. They are then read from
+     * the log.
+     */
+    void trimRecent(long firstNeeded) {
+        recent.dropBefore(firstNeeded);
         recent.trim();
+    }
+
+    /** Returns the number of entries that are kept in memory. */
+    int recentEntries() {
+        return recent.size();
+    }
+
+    /** Returns the memory of these entries. */
+    long recentBytes() {
+        return recent.bytes();
     }
 
     /** Reports the size of each entry that is appended, or read from the disk. */
@@ -182,9 +196,10 @@ public final class VarveLogStorage implements LogStorage {
     }
 
     /** Returns whether {@link #getEntry} needs neither the lock of the appends nor the disk for an entry's term. */
-    boolean isRecent(long index) {
+    boolean knowsTerm(long index) {
         RecentEntries.Recent known = recent.get(index);
-        return known != null && (known.entry() != null || !members.hasEntry(index));
+        return (known != null && known.entry() != null)
+                || (!members.hasEntry(index) && (known != null || durableTerm(index) != 0));
     }
 
     private @Nullable LogEntry stored(long index) {

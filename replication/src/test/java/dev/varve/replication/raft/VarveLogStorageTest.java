@@ -129,6 +129,46 @@ class VarveLogStorageTest {
     }
 
     @Test
+    void droppedEntriesTakeNoMemoryAndAreReadFromTheLog() throws IOException {
+        open.close();
+        files.recentBytes = 1 << 20;
+        open = files.open();
+        VarveLogStorage storage = open.storage();
+        List<LogEntry> entries = new ArrayList<>();
+        for (int index = 1; index <= 100; index++) {
+            entries.add(LogModel.data(index, 1 + index / 50, "key", new byte[256]));
+        }
+        append(entries);
+        long entryBytes = storage.recentBytes() / 100;
+
+        storage.trimRecent(91);
+
+        assertThat(storage.recentEntries()).isEqualTo(10);
+        assertThat(storage.recentBytes()).isEqualTo(10 * entryBytes);
+        files.reads.set(0);
+        for (LogEntry entry : entries) {
+            long index = entry.getId().getIndex();
+            assertThat(storage.knowsTerm(index)).isTrue();
+            assertThat(Objects.requireNonNull(storage.getEntry(index)).getId()).isEqualTo(entry.getId());
+        }
+        assertThat(storage.knowsTerm(101)).isFalse();
+        assertThat(files.reads).as("terms need no read").hasValue(0);
+        for (LogEntry entry : entries) {
+            long index = entry.getId().getIndex();
+            assertThat(Objects.requireNonNull(storage.getEntry(index)).getData())
+                    .isEqualTo(entry.getData());
+            assertThat(storage.position(index)).isEqualTo(open.log().position(index));
+        }
+
+        storage.trimRecent(Long.MAX_VALUE);
+        assertThat(storage.recentBytes()).isZero();
+        append(List.of(LogModel.data(101, 3, "key", new byte[256])));
+        storage.trimRecent(50);
+        assertThat(storage.recentEntries()).isOne();
+        assertSameAfterReopening();
+    }
+
+    @Test
     void theTermOfAnEntryThatHasLeftTheCacheIsKnownWithoutReadingIt() throws IOException {
         open.close();
         files.recentBytes = 3_000;
