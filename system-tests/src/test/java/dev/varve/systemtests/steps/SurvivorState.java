@@ -46,8 +46,8 @@ record SurvivorState(Recording recording, String node, SortedMap<Integer, Replic
         }
     }
 
-    /** Returns all states that can occur. */
-    static List<SurvivorState> all(Recording recording, String node) {
+    /** Returns all states that can occur. They may not fit into the heap together. */
+    static Stream<SurvivorState> all(Recording recording, String node) {
         Stream<SurvivorState> states = Stream.of(new SurvivorState(recording, node, new TreeMap<>()));
         for (int group : recording.logs().keySet()) { // A parent has a lower id than its child.
             List<Replica> choices = choices(recording, node, group);
@@ -59,7 +59,7 @@ record SurvivorState(Recording recording, String node, SortedMap<Integer, Replic
                             ? Stream.of(state, state.with(group, MOVED_IN))
                             : Stream.of(state));
         }
-        return states.filter(SurvivorState::canOccur).toList();
+        return states.filter(SurvivorState::canOccur);
     }
 
     /** Returns the index of the split that creates a group, by its parent. */

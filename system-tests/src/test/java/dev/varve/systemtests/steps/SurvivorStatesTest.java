@@ -3,15 +3,9 @@ package dev.varve.systemtests.steps;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.sharding.catalogue.Job;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
-import java.util.Map;
-import java.util.Random;
-import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -115,16 +109,14 @@ class SurvivorStatesTest extends Trials {
                         IntStream.range(0, losses.size()).boxed().toList(),
                         number -> () -> onLayout(layout -> {
                             Loss loss = losses.get(number);
-                            List<SurvivorState> states = SurvivorState.all(
-                                    Recording.of(layout, loss.procedure, loss.laterSplit, newDirectory()),
-                                    loss.survivor);
-                            System.out.printf(
-                                    "%s has %d states%s%n",
-                                    loss, states.size(), LOGS ? ", up to " + states.getLast() : "");
-                            return Stream.concat(
-                                            named.stream().filter(loss::has).map(row -> find(row, states)),
-                                            draw(states, new Random(seed + number))
-                                                    .limit(drawn))
+                            SurvivorChoice choice = new SurvivorChoice(
+                                    named.stream().filter(loss::has).toList(), drawn, seed + number);
+                            SurvivorState.all(
+                                            Recording.of(layout, loss.procedure, loss.laterSplit, newDirectory()),
+                                            loss.survivor)
+                                    .forEach(choice::offer);
+                            System.out.printf("%s has %d states%n", loss, choice.offered());
+                            return choice.chosen()
                                     .map(state -> outcome(state, () -> SurvivorTrial.run(state)))
                                     .toList();
                         }))
@@ -138,31 +130,5 @@ class SurvivorStatesTest extends Trials {
                 .hasSizeGreaterThanOrEqualTo(named.size())
                 .filteredOn(outcome -> outcome.contains(FAILED))
                 .isEmpty();
-    }
-
-    private static SurvivorState find(String row, List<SurvivorState> states) {
-        return states.stream()
-                .filter(state -> state.toString().startsWith(row))
-                .findFirst()
-                .orElseThrow(() -> new IllegalArgumentException(
-                        "no state is like '" + row + "'. The last one is: " + states.getLast()));
-    }
-
-    /**
-     * Draws the ends of the logs first. Otherwise most rows would have long logs, which can be applied in more ways.
-     */
-    private static Stream<SurvivorState> draw(List<SurvivorState> states, Random random) {
-        Map<String, List<SurvivorState>> byEnds = states.stream()
-                .collect(Collectors.groupingBy(
-                        state -> state.toString().replaceAll(" / [^,]*|(?<=intake) \\d+|(?<=3: )(?!moved)[^,]*", ""),
-                        TreeMap::new,
-                        Collectors.toList()));
-        List<List<SurvivorState>> kinds = new ArrayList<>(byEnds.values());
-        Collections.shuffle(kinds, random);
-        kinds.forEach(kind -> Collections.shuffle(kind, random));
-        return IntStream.range(0, kinds.stream().mapToInt(List::size).max().orElse(0))
-                .boxed()
-                .flatMap(turn ->
-                        kinds.stream().filter(kind -> turn < kind.size()).map(kind -> kind.get(turn)));
     }
 }
