@@ -45,7 +45,7 @@ class LogReserveTest {
      */
     private void beforeCall(String method, long bytes) throws IOException {
         if (method.equals("preallocate") && Thread.currentThread() != appender) {
-            while (full && !foundAtOnce && appender.getState() != Thread.State.WAITING) {
+            while (full && !foundAtOnce && appender.getState() != Thread.State.TIMED_WAITING) {
                 Thread.onSpinWait();
             }
             if (full) {
