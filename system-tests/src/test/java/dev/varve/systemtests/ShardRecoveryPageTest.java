@@ -57,11 +57,12 @@ class ShardRecoveryPageTest {
 
     private record Run(int exitCode, String out, String err) {}
 
-    /** Returns the blocks of commands, without the name of the program. */
+    /** Returns the blocks of commands, without the name of the program. {@code SurvivorTrial} has those for a merge. */
     private static Queue<List<String>> blocks() throws IOException {
         String page = Files.readString(PAGE);
         return new ArrayDeque<>(Pattern.compile("(?s)```sh\n(.*?)```")
-                .matcher(page.substring(page.indexOf("\n## Recover a lost majority\n")))
+                .matcher(page.substring(
+                        page.indexOf("\n## Recover a lost majority\n"), page.indexOf("\n### During a merge\n")))
                 .results()
                 .map(block -> block.group(1)
                         .lines()
