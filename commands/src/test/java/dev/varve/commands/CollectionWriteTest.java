@@ -450,7 +450,7 @@ final class CollectionWriteTest {
         }));
         assertThat(counted.committed).isZero();
         assertRefused(kept, "--max-batch-bytes");
-        assertThat(visited[0]).isEqualTo(100);
+        assertThat(visited[0]).as("twice the limit, with its margin of a 64th").isEqualTo(101);
         assertRefused(change(view -> view.hold(Long.MAX_VALUE)), "--max-batch-bytes");
         assertRefused(
                 change(view -> {
