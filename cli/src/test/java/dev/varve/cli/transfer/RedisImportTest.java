@@ -156,6 +156,7 @@ class RedisImportTest extends RedisFixture {
     }
 
     @Test
+    @Follows("Rename it in Redis, or import with a --prefix.")
     void theEmptyKeyOfAnotherDatabaseIsReported() throws Exception {
         RedisAddress address = startRedis();
         try (RedisConnection redis = connect(address)) {
@@ -169,6 +170,10 @@ class RedisImportTest extends RedisFixture {
                 .isEqualTo(ExitCode.FAILED);
         assertThat(shell.err()).contains("Redis has an empty key", "2 refused");
         assertThat(stored()).containsOnlyKeys("@redis-db/2/city");
+
+        assertThat(importFrom(as("default", address), "--all-databases", "--prefix", "old/"))
+                .isEqualTo(ExitCode.OK);
+        assertThat(stored()).containsKeys("@redis-db/1/old/", "@redis-db/2/old/city");
     }
 
     @Test
