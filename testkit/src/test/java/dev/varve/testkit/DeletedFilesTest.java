@@ -207,6 +207,14 @@ class DeletedFilesTest {
     }
 
     @Test
+    void aDeleteBesideAnIdleLogLeavesEarlierFilesToTheSteps() throws IOException {
+        deleted.delete(FILE, STORE);
+        logIsIdle = true;
+        createAndDelete(8 * MIB);
+        assertThat(files.namelessBytes()).isEqualTo(CONTENTS.length);
+    }
+
+    @Test
     void closingFreesEverythingAndLaterFilesAtOnce() throws IOException {
         deleted.delete(FILE, STORE);
         deleted.close();

@@ -1,10 +1,12 @@
 package dev.varve.testkit;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Store;
+import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.io.Environment;
@@ -127,6 +129,26 @@ class WriteStallTest {
             }
             Eventually.until("the segments are deleted", () -> deleting.size() >= 10);
             assertThat(deleting).doesNotContain(Thread.currentThread().getName());
+        }
+    }
+
+    @Test
+    void onAFullDiskTheLastReaderDeletesTheseSegments() {
+        machine.files().setCapacityBytes(8 << 20);
+        try (Store store = open()) {
+            assertThatThrownBy(() -> put(store, 0, 2_000)).isInstanceOf(StoreException.class);
+            store.deleteRange(KeyRange.all(), Durability.ACCEPTED);
+            List<String> deleting = new CopyOnWriteArrayList<>();
+            try (StateMachine.Moment _ = store.state().moment()) {
+                store.flush();
+                store.compact();
+                machine.files().watch(call -> {
+                    if (call.kind() == CallKind.DELETE && call.path().toString().endsWith(".log")) {
+                        deleting.add(call.thread());
+                    }
+                });
+            }
+            assertThat(deleting).filteredOn(Thread.currentThread().getName()::equals).hasSizeGreaterThan(4);
         }
     }
 

@@ -67,6 +67,9 @@ public final class CompactionPicker {
      */
     private static final int BACKLOG_TO = 76;
 
+    /** The most that level 1 adds to the backlog. It is a debt of a quarter. */
+    private static final int LEVEL_1_BACKLOG_MAX = 34;
+
     private final long tableBytes;
 
     /** @param tableBytes largest usual size of a flush */
@@ -180,12 +183,13 @@ public final class CompactionPicker {
 
     /**
      * The flushes that wait in level 0, or have been merged into level 1 and exceed its limit. A merge of level 0 does
-     * not change this number, and a merge of level 1 lowers it by one. So it changes in small steps.
+     * not change this number, and a merge of level 1 lowers it by one. So it changes in small steps. Level 1 alone
+     * never stops writers, since a start with less memory lowers its limit at once.
      */
     public double backlog(List<List<TableInfo>> levels) {
         long unit = unit(levels);
         double units = (double) Compaction.sizeBytes(levels.get(1)) / unit;
-        return levels.getFirst().size() + Math.max(0, units - limitUnits(1, levels));
+        return levels.getFirst().size() + Math.clamp(units - limitUnits(1, levels), 0, LEVEL_1_BACKLOG_MAX);
     }
 
     /** How far merging is behind, from 0 to 1, given a {@link #backlog}. */

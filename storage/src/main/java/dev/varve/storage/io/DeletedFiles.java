@@ -116,7 +116,9 @@ public final class DeletedFiles implements Closeable {
      * @throws IOException as {@link FileSystem#delete}
      */
     public void delete(Path path, Path storeDirectory) throws IOException {
-        Nameless large = files.countsReferences(path) && mayWait() ? openIfLarge(path, storeDirectory) : null;
+        Nameless large = files.countsReferences(path) && hasRoom() && !logIsIdle.getAsBoolean()
+                ? openIfLarge(path, storeDirectory)
+                : null;
         boolean waits = false;
         try {
             files.delete(path);
@@ -131,18 +133,18 @@ public final class DeletedFiles implements Closeable {
         }
     }
 
-    /** Returns whether files may wait now. If not, frees those that do. */
-    private boolean mayWait() {
-        boolean may;
+    /** Returns whether the disk has room for files that wait. If not, frees those that do. */
+    private boolean hasRoom() {
+        boolean has;
         try {
-            may = !logIsIdle.getAsBoolean() && backlogBytes() <= backlogBytesMax();
+            has = backlogBytes() <= backlogBytesMax();
         } catch (IOException e) {
-            may = false;
+            has = false;
         }
-        if (!may) {
+        if (!has) {
             freeAll();
         }
-        return may;
+        return has;
     }
 
     /** Returns -1 if disk space is short. */
@@ -206,7 +208,10 @@ public final class DeletedFiles implements Closeable {
         synchronized (this) {
             oldest = waiting.peek();
         }
-        if (oldest == null || !mayWait()) {
+        if (oldest == null || !hasRoom()) {
+            return NOTHING_LEFT;
+        } else if (logIsIdle.getAsBoolean()) { // Not in delete, whose caller may be an event loop.
+            freeAll();
             return NOTHING_LEFT;
         }
         long leftBytes = 0;

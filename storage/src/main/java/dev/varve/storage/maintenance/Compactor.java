@@ -343,7 +343,9 @@ public final class Compactor implements AutoCloseable {
             } catch (RuntimeException | Error e) {
                 broken(e);
             }
-            editor.deleteUnused(); // Also before a pause, which may be for lack of space.
+            if (editor.hasUnused()) { // Also before a pause, which may be for lack of space.
+                editor.deleteUnused();
+            }
             pause();
         }
     }

@@ -4,6 +4,7 @@ import dev.varve.storage.io.Ticker;
 import dev.varve.storage.io.YieldingRate;
 import dev.varve.storage.versions.TimeLine;
 import java.time.Duration;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
@@ -26,12 +27,19 @@ public final class MergePacer {
     private static final double LESS = 0.9;
     private static final Duration FORGETS = Duration.ofMinutes(1);
 
+    /** Throttled writers pause for up to a second between two fsyncs, and a slow fsync reports only at its end. */
+    private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    private final Ticker ticker;
     private final TimeLine time;
     private final YieldingRate rate;
     private final BooleanSupplier writersWait;
+    private volatile long forcedNanos;
 
     /** @param writersWait true while writers are slowed because merges or collection are behind */
     public MergePacer(Ticker ticker, BooleanSupplier writersWait) {
+        this.ticker = ticker;
+        this.forcedNanos = ticker.nanos() - IDLE_NANOS;
         this.writersWait = writersWait;
         this.time = new TimeLine(ticker);
         this.rate = new YieldingRate(ticker, SLOWEST, FASTEST, LESS, FORGETS);
@@ -40,11 +48,12 @@ public final class MergePacer {
     /** Reports the duration of an fsync for which a writer waited. */
     public void forced(long nanos) {
         rate.waited(nanos);
+        forcedNanos = ticker.nanos();
     }
 
-    /** True if no writer has waited for an fsync in the last moments. */
+    /** True if no writer has waited for an fsync in the last two seconds. */
     public boolean logIsIdle() {
-        return rate.isAlone();
+        return ticker.nanos() - forcedNanos >= IDLE_NANOS;
     }
 
     /**

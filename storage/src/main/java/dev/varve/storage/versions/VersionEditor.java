@@ -206,10 +206,17 @@ public final class VersionEditor {
         });
     }
 
-    /** Returns an action that leaves a deletion to {@link #deleteUnused}. */
+    /** Returns an action that leaves a deletion to {@link #deleteUnused}, unless writes wait for the space. */
     private Runnable defer(Runnable deletion) {
         deferred.incrementAndGet();
-        return () -> unused.add(deletion);
+        return () -> {
+            if (log.space().diskFull()) {
+                deferred.decrementAndGet();
+                deletion.run();
+            } else {
+                unused.add(deletion);
+            }
+        };
     }
 
     /**

@@ -342,4 +342,12 @@ class CompactionPickerTest {
         TableInfo below = add(2, "g", "m", 9 * TABLE);
         assertThat(pick()).isEqualTo(new Compaction(1, List.of(removing), List.of(below)));
     }
+
+    @Test
+    void levelOneAloneNeverStopsWriters() {
+        for (int i = 0; i < 200; i++) { // As after a start with a much smaller memtable.
+            add(1, "%03da".formatted(i), "%03dz".formatted(i), TABLE);
+        }
+        assertThat(CompactionPicker.debt(picker.backlog(levels))).isEqualTo(0.25);
+    }
 }

@@ -77,4 +77,14 @@ class MergePacerTest {
         assertThat(bytesInASecond(10 * CALM, 0)).isLessThan(2 * MergePacer.SLOWEST);
         assertThat(pacer.delayNanos(STEP, 0.1)).isZero();
     }
+
+    @Test
+    void theLogIsNotIdleWhileThrottledWritersPause() {
+        assertThat(pacer.logIsIdle()).isTrue();
+        pacer.forced(CALM);
+        now += SECOND;
+        assertThat(pacer.logIsIdle()).isFalse();
+        now += SECOND;
+        assertThat(pacer.logIsIdle()).isTrue();
+    }
 }
