@@ -271,6 +271,9 @@ final class Run {
 
     private void applyOperations() {
         prior.spend(0, pending.sizeBytes);
+        if (mayCopyArguments()) {
+            prior.beforeArray((1 + PendingCommand.LOG_COPIES) * pending.sizeBytes);
+        }
         WriteView view = new WriteView(prior, state, pending);
         List<Result> results = new ArrayList<>(command.operations().size());
         long resultBytes = 0;
@@ -304,6 +307,14 @@ final class Run {
             view.addTo(changes);
             encode(changes, view, results);
         }
+    }
+
+    /**
+     * Returns whether large arguments may be copied before the view learns of them, as a long field name is copied into
+     * its row. A script holds its own copies.
+     */
+    private boolean mayCopyArguments() {
+        return pending.huge && command.has(_ -> true) && Operation.shareOf(command.operations()) == null;
     }
 
     /** Drops the changes of all operations, and gives the command this as its only result. */
@@ -353,7 +364,8 @@ final class Run {
         if (prior.isLarge()) {
             view.holdView();
         } else {
-            prior.holdExactly((pending.huge ? PendingCommand.LOG_COPIES * pending.sizeBytes : 0)
+            int copies = PendingCommand.LOG_COPIES + (mayCopyArguments() ? 1 : 0);
+            prior.holdExactly((pending.huge ? copies * pending.sizeBytes : 0)
                     + view.keptBytes()
                     + (1 + PendingCommand.LOG_COPIES) * computedBytes);
         }

@@ -201,6 +201,37 @@ final class LargeRunTest implements Proposer {
     }
 
     @Test
+    void aCommandHasTheMemoryToCopyItsLargeArgumentsBeforeItRuns() {
+        int argumentBytes = 1 << 20;
+        long[] charged = new long[1];
+        EncodedOperation copying = new EncodedOperation() {
+            @Override
+            public Result apply(KeyView view) {
+                charged[0] = allocator.usedBytes(Purpose.WORK);
+                return new Result(null, 0, null);
+            }
+
+            @Override
+            public List<byte[]> keys() {
+                return List.of(QUEUE);
+            }
+
+            @Override
+            public long sizeBytes() {
+                return argumentBytes;
+            }
+
+            @Override
+            public byte[] encode() {
+                throw new UnsupportedOperationException();
+            }
+        };
+
+        assertThat(submit(Commands.transact(copying)).join()).isInstanceOf(Outcome.Committed.class);
+        assertThat(charged[0]).isGreaterThanOrEqualTo(3L * argumentBytes);
+    }
+
+    @Test
     void aScriptMayUseTheMemoryInWhichItsChangesAreEncodedLater() {
         long[] charged = new long[2];
         Outcome outcome = script(view -> {
