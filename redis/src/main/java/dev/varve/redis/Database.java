@@ -24,6 +24,9 @@ public final class Database {
                     .toList())
             .toList();
 
+    /** No key has so many bytes. */
+    public static final int COPIED_BYTES_MAX = 1 << 16;
+
     public static final Database FIRST = of(0);
 
     private final int number;
@@ -81,13 +84,14 @@ public final class Database {
         return number;
     }
 
-    /** Returns the key in the store for a name that clients use. */
+    /** Returns the key in the store for a name that clients use. A name that is too long for any key is cut. */
     public byte[] key(byte[] name) {
         if (number == 0) {
             return name;
         }
-        byte[] key = Arrays.copyOf(prefix, prefix.length + name.length);
-        System.arraycopy(name, 0, key, prefix.length, name.length);
+        int length = Math.min(name.length, COPIED_BYTES_MAX);
+        byte[] key = Arrays.copyOf(prefix, prefix.length + length);
+        System.arraycopy(name, 0, key, prefix.length, length);
         return key;
     }
 

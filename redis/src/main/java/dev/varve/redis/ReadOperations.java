@@ -3,6 +3,7 @@ package dev.varve.redis;
 import dev.varve.commands.operations.EncodedOperation;
 import dev.varve.commands.operations.Operation;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import org.jspecify.annotations.Nullable;
 
 /** Encodes the operations of a read for another node: {@code docs/formats/shard-reads.md}. */
@@ -44,14 +45,16 @@ public final class ReadOperations {
      *
      * @throws IllegalArgumentException if the bytes are none
      */
-    public static Operation decode(byte[] bytes, EncodedOperation.Decoder decoder) {
-        if (bytes.length < HEAD_BYTES) {
+    public static Operation decode(ByteBuffer in, EncodedOperation.Decoder decoder) {
+        if (in.remaining() < HEAD_BYTES) {
             throw new IllegalArgumentException("an operation of a read is too short");
         }
-        ByteBuffer in = ByteBuffer.wrap(bytes);
-        byte kind = in.get();
+        byte kind = in.order(ByteOrder.BIG_ENDIAN).get();
         long first = in.getLong();
         long second = in.getLong();
+        if (kind == ENCODED) {
+            return decoder.decode(in.slice());
+        }
         byte[] rest = new byte[in.remaining()];
         in.get(rest);
         return switch (kind) {
@@ -59,7 +62,6 @@ public final class ReadOperations {
             case REVISION -> new Operation.Revision(rest);
             case SLICE -> new Slice(rest, first, second);
             case INSPECT -> new Inspect(rest, (int) first);
-            case ENCODED -> decoder.decode(rest);
             default -> throw new IllegalArgumentException("unknown kind of operation of a read: " + kind);
         };
     }

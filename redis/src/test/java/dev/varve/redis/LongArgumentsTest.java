@@ -10,6 +10,7 @@ import java.lang.management.ManagementFactory;
 import java.lang.reflect.Proxy;
 import java.util.Objects;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -47,5 +48,11 @@ class LongArgumentsTest {
 
         assertThat(threads.getCurrentThreadAllocatedBytes() - before).isLessThan(LONG_BYTES / 4);
         assertThat(refusal).isInstanceOf(CommandException.class);
+    }
+
+    @Test
+    void aNameThatIsTooLongForAnyKeyIsNotCopiedWhole() {
+        assertThat(Database.of(1).key(new byte[LONG_BYTES]).length).isBetween(65_536, 66_000);
+        assertThat(Database.of(1).key(new byte[65_000])).hasSize("@redis-db/1/".length() + 65_000);
     }
 }

@@ -53,7 +53,8 @@ public record SizeLimits(int keyBytesMax, int valueBytesMax, int writeBytesMax, 
             if (key.length > KEY_BYTES_BOUND) {
                 throw new ServiceException(
                         ServiceException.Kind.TOO_LARGE,
-                        "the key has " + key.length + " bytes, the limit is " + keyBytesMax + " (--max-key-bytes)");
+                        "the key has more than " + KEY_BYTES_BOUND + " bytes, the limit is " + keyBytesMax
+                                + " (--max-key-bytes)");
             }
         }
     }

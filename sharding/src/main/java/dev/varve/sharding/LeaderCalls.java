@@ -74,14 +74,14 @@ final class LeaderCalls implements ShardCalls {
                         (_, body, reply) -> handle(
                                 replica,
                                 ShardCodec.decodeRequest(body),
-                                answer -> reply.answer(ShardCodec.encode(answer))));
+                                answer -> reply.answer(ShardCodec.write(answer))));
         replica.transport()
                 .handle(
                         MessageIds.SHARD_SCAN,
                         (_, body, reply) -> handleScan(
                                 replica,
                                 ShardCodec.decodeScan(body),
-                                answer -> reply.answer(ShardCodec.encode(answer))));
+                                answer -> reply.answer(ShardCodec.write(answer))));
     }
 
     /** A transfer that begins and then fails resumes the sequencer, which reads its rows again. */

@@ -189,6 +189,11 @@ public final class ShardCodec {
     // ---- Replies ----
 
     public static byte[] encode(ShardReply reply) {
+        return write(reply).bytes();
+    }
+
+    /** Like {@link #encode(ShardReply)}, without a copy of large values. */
+    public static BodyWriter write(ShardReply reply) {
         BodyWriter out = new BodyWriter(reply instanceof ShardReply.Entries entries ? sizeOf(entries) : SMALL_BYTES);
         switch (reply) {
             case ShardReply.Locked locked -> {
@@ -214,7 +219,7 @@ public final class ShardCodec {
             case ShardReply.Unavailable unavailable -> out.u8(UNAVAILABLE).text(String.valueOf(unavailable.reason()));
             case ShardReply.Failed failed -> CommandCodec.failure(out.u8(FAILED), failed.failure());
         }
-        return out.bytes();
+        return out;
     }
 
     private static int sizeOf(ShardReply.Entries entries) {

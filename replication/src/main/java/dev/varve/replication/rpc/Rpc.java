@@ -67,6 +67,9 @@ public record Rpc<Q, A>(
 
         @Override
         public void handle(String from, byte[] body, Reply reply) {
+            if (rpc.number == MessageIds.SHARD_READ) {
+                reply.holdCopy(); // A read keeps its message beside the operations that it decodes later.
+            }
             Function<RuntimeException, byte[]> failures = rpc.answer.failures();
             var _ = run(rpc.request.decoder().apply(body))
                     .thenApply(rpc.answer.encoder())

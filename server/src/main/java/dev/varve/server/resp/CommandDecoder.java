@@ -1,6 +1,7 @@
 package dev.varve.server.resp;
 
 import dev.varve.commands.operations.Numbers;
+import dev.varve.redis.Database;
 import dev.varve.server.net.RequestMemory;
 import dev.varve.storage.memory.Allocator;
 import io.netty.buffer.ByteBuf;
@@ -83,6 +84,11 @@ final class CommandDecoder {
     /** What the regions of large arguments take beyond their lengths. */
     private long paddingBytes;
 
+    /** What copies of its arguments would take if they were all keys. */
+    private long keyBytes;
+
+    private boolean copiesKeys;
+
     /** The number of arguments that the current command has announced. */
     private int total;
 
@@ -139,6 +145,11 @@ final class CommandDecoder {
                 return State.INPUT;
             }
         }
+    }
+
+    /** Says whether the next bytes belong to a {@link Database} with a prefix, for which commands copy their keys. */
+    void setCopiesKeys(boolean copies) {
+        copiesKeys = copies;
     }
 
     // ---- The parts of a command ----
@@ -206,6 +217,7 @@ final class CommandDecoder {
         announced = length;
         bytes += (long) length + ARRAY_BYTES;
         paddingBytes += Allocator.sizeOf(length) - length;
+        keyBytes += Math.min(length, Database.COPIED_BYTES_MAX);
         return true;
     }
 
@@ -311,6 +323,7 @@ final class CommandDecoder {
         forgetArguments();
         bytes = 0;
         paddingBytes = 0;
+        keyBytes = 0;
         granted = SMALL_BYTES_MAX;
         dropped = false;
     }
@@ -343,6 +356,7 @@ final class CommandDecoder {
         add(("(" + announced + " bytes)").getBytes(StandardCharsets.US_ASCII));
         bytes -= announced;
         paddingBytes -= Allocator.sizeOf(announced) - announced;
+        keyBytes -= Math.min(announced, Database.COPIED_BYTES_MAX);
         announced = -1;
         left--;
         skipped = LINE_END_BYTES;
@@ -368,15 +382,18 @@ final class CommandDecoder {
 
     /**
      * Like {@link #memoryBytes}, with whole regions for large arguments, and with the copy that a script makes of its
-     * arguments. The limits of a command do not count the difference.
+     * arguments. Keys with a prefix are copied for the command, and again for its run. The limits of a command do not
+     * count the difference.
      */
     long chargedBytes() {
         long own = memoryBytes();
-        if (own <= SMALL_BYTES_MAX) {
-            return own;
+        long withKeys = copiesKeys ? own + 2 * keyBytes : own;
+        if (withKeys <= SMALL_BYTES_MAX) {
+            return withKeys;
         }
         boolean isScript = hasPrefix(lastName, "eval") || hasPrefix(lastName, "fcall");
-        return Math.max(own, Math.min(chargedBytesMax, own + paddingBytes + (isScript ? bytes + paddingBytes : 0)));
+        long all = withKeys + paddingBytes + (isScript ? bytes + paddingBytes : 0);
+        return Math.max(own, Math.min(chargedBytesMax, all));
     }
 
     private static boolean hasPrefix(byte[] word, String lowerCase) {

@@ -65,6 +65,7 @@ final class CommandQueue {
 
     private long grownNanos;
     private int surveys;
+    private boolean selects;
 
     CommandQueue(RespConnection connection) {
         this.connection = connection;
@@ -82,6 +83,11 @@ final class CommandQueue {
     /** Returns whether the commands and keys take memory of the budget. */
     boolean holdsMemory() {
         return share.heldBytes() > 0;
+    }
+
+    /** Returns whether the transaction has a {@code SELECT}, so that later commands may use another database. */
+    boolean selects() {
+        return selects;
     }
 
     /** The number of queued commands. */
@@ -107,6 +113,7 @@ final class CommandQueue {
                     bytes + SizeLimits.CHANGE_BYTES,
                     bytes + (long) arguments.size() * CommandDecoder.OBJECT_BYTES + replyBytes(command));
             queued.add(new Queued(command, arguments));
+            selects |= command.name().equals("select");
         }
     }
 
@@ -198,6 +205,7 @@ final class CommandQueue {
         open = false;
         broken = null;
         surveys = 0;
+        selects = false;
         sizeBytes = 0;
         memoryBytes = 0;
         extraBytes = 0;

@@ -245,6 +245,8 @@ final class CommandReader extends Intake {
             upload.take(bytes);
             return true;
         }
+        decoder.setCopiesKeys(
+                connection.database().number() != 0 || connection.queue().selects());
         CommandDecoder.State found;
         try {
             found = decoder.decode(bytes, connection.login().isStranger());

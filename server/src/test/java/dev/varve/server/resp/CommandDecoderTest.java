@@ -147,4 +147,18 @@ class CommandDecoderTest {
         assertThatThrownBy(() -> decode("x".repeat(70_000))).hasMessage("too big inline request");
         assertThatThrownBy(() -> decode("*" + "1".repeat(70_000))).hasMessage("too big mbulk count string");
     }
+
+    @Test
+    void keysThatGetAPrefixAreChargedWithTheirCopies() throws Exception {
+        String command = array("EXISTS", "k".repeat(5_000), "l".repeat(5_000));
+        decode(command);
+        assertThat(decoder.chargedBytes()).isEqualTo(decoder.memoryBytes());
+
+        decoder.setCopiesKeys(true);
+        ByteBuf in = Unpooled.copiedBuffer(command, ISO_8859_1);
+        while (decoder.decode(in, false) == CommandDecoder.State.MEMORY) {
+            decoder.grant(decoder.chargedBytes());
+        }
+        assertThat(decoder.chargedBytes() - decoder.memoryBytes()).isEqualTo(2 * ("EXISTS".length() + 10_000));
+    }
 }

@@ -42,7 +42,7 @@ sealed interface KeyQuestion extends Question {
     /** Checks the rights, and returns whether a node of a cluster at this level can answer. */
     default boolean maySend(Caller caller, int level) {
         caller.current().require(Permission.READ, homeKey());
-        return true;
+        return homeKey().length <= ReadCodec.QUESTION_BYTES_MAX;
     }
 
     /** Returns the size of the values that the first answer of another node may have. */
@@ -112,7 +112,7 @@ sealed interface KeyQuestion extends Question {
         private static final int PIPELINE_BYTES = 128 << 10;
 
         static Operations read(BodyReader in, EncodedOperation.Decoder decoder, ResultsReader reader) {
-            return new Operations(in.list(() -> ReadOperations.decode(in.longBytes(), decoder)), false, reader);
+            return new Operations(in.list(() -> ReadOperations.decode(in.longSlice(), decoder)), false, reader);
         }
 
         @Override
@@ -167,12 +167,21 @@ sealed interface KeyQuestion extends Question {
 
         /**
          * Operations that name no key stay here. They may concern this node, as {@code SCRIPT LOAD} does. Every node
-         * with shards knows the commands of version 0.4. This node runs a later one on the keys of others.
+         * with shards knows the commands of version 0.4. This node runs a later one on the keys of others, and also
+         * operations that are too large for a message, which it must not copy to find that out.
          */
         @Override
         public boolean maySend(Caller caller, int level) {
             return !OperationsRead.requireRights(caller, operations).isEmpty()
+                    && operations.stream().mapToLong(Operations::leastBytes).sum() <= ReadCodec.QUESTION_BYTES_MAX
                     && operations.stream().allMatch(each -> each.level() <= Math.max(level, ClusterLevel.MORE_REDIS));
+        }
+
+        /** Some operations count their keys in their size, and others do not. */
+        private static long leastBytes(Operation operation) {
+            return Math.max(
+                    operation.sizeBytes(),
+                    operation.keys().stream().mapToLong(key -> key.length).sum());
         }
 
         @Override

@@ -36,6 +36,9 @@ final class ReadCodec {
             },
             failure -> failed(ServiceException.ofRead(failure)));
 
+    /** A longer question might not fit into a message. */
+    static final int QUESTION_BYTES_MAX = 4 << 20;
+
     /** A {@link Question}. It is encoded for each replica again, since it carries the time that is left. */
     static final Rpc<Supplier<byte[]>, byte[]> READ = Rpc.of(
                     MessageIds.SHARD_READ, Codec.<Supplier<byte[]>>of(Supplier::get, body -> () -> body), ANSWER)

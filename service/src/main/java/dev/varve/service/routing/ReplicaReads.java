@@ -44,9 +44,6 @@ final class ReplicaReads {
     /** A handler or a lock ends by itself at the deadline, and then has so long to say why. */
     private static final long GRACE_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
-    /** A longer question might not fit into a message. */
-    private static final int QUESTION_BYTES_MAX = 4 << 20;
-
     private final ShardReads reads;
 
     private static final class Split extends Retries.MayPass {
@@ -175,7 +172,7 @@ final class ReplicaReads {
     private byte[] encode(Caller caller, ReadTerms terms, Question question, int grantedBytes) {
         BodyWriter out = ReadCodec.head(caller.current().sender(), terms, reads.nanos(), grantedBytes);
         byte[] bytes = question.write(out) ? out.bytes() : null;
-        if (bytes == null || bytes.length > QUESTION_BYTES_MAX) {
+        if (bytes == null || bytes.length > ReadCodec.QUESTION_BYTES_MAX) {
             throw new ServiceException(
                     ServiceException.Kind.TOO_LARGE,
                     "the user's rights cut the range into too many parts",
