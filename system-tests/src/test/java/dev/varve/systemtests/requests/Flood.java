@@ -3,6 +3,7 @@ package dev.varve.systemtests.requests;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.systemtests.requests.FloodRow.Way;
 import dev.varve.systemtests.requests.Wire.Answer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -14,6 +15,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntPredicate;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -39,11 +41,20 @@ final class Flood {
 
     private static final int SHARED_BYTES_MIN = 64 << 10;
 
+    /** The number of the keys with which a row's kinds of data are found. */
+    private static final int TRIAL = 99;
+
+    /** Letters that hardly compress, and need no escapes in JSON. They are as many as the longest value so far. */
+    private static String letters = "";
+
     private final FloodServers servers;
     private final FloodRow form;
     private final FloodData data;
     private final int number;
     private final FloodClient root;
+
+    /** Sends the row in its way, before the flood. */
+    private final FloodClient first;
 
     private final List<FloodClient> clients = new ArrayList<>();
     private final List<List<byte[]>> requests = new ArrayList<>();
@@ -64,6 +75,7 @@ final class Flood {
         this.data = data;
         this.number = number;
         this.root = new FloodClient(servers, "root", 0);
+        this.first = new FloodClient(servers, "root", 0, form.way());
     }
 
     /** Returns the kinds of data on which a row is sent. The server tells which ones the request accepts. */
@@ -73,7 +85,7 @@ final class Flood {
             return List.of(form.data());
         }
         List<FloodData> accepted = Stream.of(FloodData.values())
-                .filter(data -> data != FloodData.NOTHING && new Flood(servers, form, data, 0).acceptsType())
+                .filter(data -> data != FloodData.NOTHING && new Flood(servers, form, data, TRIAL).acceptsType())
                 .toList();
         if (accepted.size() < FloodData.values().length - 1) {
             return accepted.isEmpty() ? List.of(FloodData.NOTHING) : accepted;
@@ -87,7 +99,7 @@ final class Flood {
         value = "1";
         plant(0);
         Answer answer = root.send(form.row(), input(0));
-        delete(0);
+        noteChange(0);
         return !answer.text().contains("WRONGTYPE") && !answer.text().contains("wrong_type");
     }
 
@@ -95,17 +107,18 @@ final class Flood {
     void prepare(int count, IntPredicate isSlow) {
         boolean usesUp = tryAlone();
         owners = usesUp ? count : Math.min(count, servers.count());
+        IntStream.range(0, owners).parallel().forEach(this::plant);
         for (int owner = 0; owner < owners; owner++) {
-            plant(owner);
+            requests.add(form.row().bytes(input(owner), servers.secret("greedy")).stream()
+                    .map(this::shared)
+                    .toList());
+            noteChange(owner);
         }
         for (int i = 0; i < count; i++) {
-            clients.add(new FloodClient(servers, "greedy", i / servers.count() + number));
+            clients.add(new FloodClient(servers, "greedy", i / servers.count() + number, form.way()));
             if (isSlow.test(i)) {
                 clients.getLast().slowDown();
             }
-            requests.add(form.row().bytes(input(i % owners), servers.secret("greedy")).stream()
-                    .map(this::shared)
-                    .toList());
         }
     }
 
@@ -117,19 +130,18 @@ final class Flood {
             value = text((int) (servers.valueBytesMax() * part / form.pieces()));
             plant(0);
             long before = storedBytes();
-            alone = root.send(row, input(0));
+            alone = first.send(row, input(0));
+            noteChange(0);
             if (!TOO_LARGE.matcher(alone.toString()).matches()) {
                 assertThat(ILLEGAL.matcher(alone.toString()).lookingAt())
                         .as("%s is refused alone: %s", this, alone)
                         .isFalse();
-                boolean usesUp = storedBytes() < before / 2
-                        || row.isFor("append")
-                        || root.send(row, input(0)).isError() != alone.isError();
-                delete(0);
-                return usesUp;
+                return form.writes()
+                        && (storedBytes() < before / 2
+                                || row.isFor("append")
+                                || first.send(row, input(0)).isError() != alone.isError());
             }
             assertThat(form.mustReachTheLimit()).as("%s: %s", this, alone).isFalse();
-            delete(0);
         }
         throw new AssertionError(this + " is too large at any size: " + alone);
     }
@@ -140,14 +152,16 @@ final class Flood {
         return reply.startsWith(":") ? Long.parseLong(reply.substring(1)) : 0;
     }
 
-    /** Returns letters that hardly compress, and need no escapes in JSON. */
     private static String text(int length) {
-        byte[] bytes = new byte[Math.max(1, length - FloodClient.END_OF_VALUE.length())];
-        new Random(1).nextBytes(bytes);
-        for (int i = 0; i < bytes.length; i++) {
-            bytes[i] = (byte) ('a' + (bytes[i] & 0xff) % 26);
+        if (letters.length() < length) {
+            byte[] bytes = new byte[length];
+            new Random(1).nextBytes(bytes);
+            for (int i = 0; i < bytes.length; i++) {
+                bytes[i] = (byte) ('a' + (bytes[i] & 0xff) % 26);
+            }
+            letters = new String(bytes, ISO_8859_1);
         }
-        return new String(bytes, ISO_8859_1) + FloodClient.END_OF_VALUE;
+        return letters.substring(0, Math.max(1, length - FloodClient.END_OF_VALUE.length())) + FloodClient.END_OF_VALUE;
     }
 
     private byte[] shared(byte[] part) {
@@ -165,29 +179,37 @@ final class Flood {
     }
 
     private Input input(int owner) {
-        String prefix = PREFIX + (owner + number) % 3 + "/" + number + "/" + owner + "/";
-        return new Input(i -> prefix + "key" + i, prefix + "second", prefix, value, "1", form.pieces());
+        List<String> prefixes = prefixes(owner);
+        return new Input(
+                i -> prefixes.get(i % prefixes.size()) + "key" + i,
+                prefixes.get(1 % prefixes.size()) + "second",
+                prefixes.getFirst(),
+                value,
+                "1",
+                form.pieces());
+    }
+
+    /** Returns the prefix of an owner's keys in each shard that has some. */
+    private List<String> prefixes(int owner) {
+        int shards = form.way() == Way.ACROSS_SHARDS ? 3 : 1;
+        return IntStream.range(0, shards)
+                .mapToObj(i -> "%s%d/%d/%d/%d/%d/"
+                        .formatted(PREFIX, (owner + number + i) % 3, number, shards, data.ordinal(), owner))
+                .toList();
     }
 
     /** The second key gets data too if the request reads it. */
     private void plant(int owner) {
-        Input input = input(owner);
-        List<List<String>> commands = new ArrayList<>(data.commands(input));
         Row row = form.row();
-        if (row.line().matches(".*\\$other.*\\$other.*") || (row.need() == Row.Need.READ && row.has("$other"))) {
-            commands.addAll(data.commands(input.withKey(input.other())));
-        }
-        for (List<String> command : commands) {
-            int repetitions = root.repetitions();
-            Answer answer = root.call(command);
-            assertThat(answer.isError() && root.repetitions() == repetitions)
-                    .as("%s for %s fails: %s", command.getFirst(), this, answer)
-                    .isFalse();
-        }
+        boolean readsOther =
+                row.line().matches(".*\\$other.*\\$other.*") || (row.need() == Row.Need.READ && row.has("$other"));
+        servers.keys().plant(prefixes(owner), input(owner), data, readsOther);
     }
 
-    private void delete(int owner) {
-        servers.asRoot("DELETE /v1/keys?all=true&prefix=" + input(owner).prefix(), "");
+    private void noteChange(int owner) {
+        if (form.writes()) {
+            servers.keys().changed(form.deletesAll() ? PREFIX : input(owner).prefix());
+        }
     }
 
     /** Lets all clients send their request. */
@@ -195,7 +217,7 @@ final class Flood {
         List<CompletableFuture<Void>> running = new ArrayList<>();
         for (int i = 0; i < clients.size(); i++) {
             FloodClient client = clients.get(i);
-            List<byte[]> request = requests.get(i);
+            List<byte[]> request = requests.get(i % owners);
             running.add(CompletableFuture.runAsync(
                     () -> check(client, client.send(form.row(), request, form.wake() != null)), THREADS));
         }
@@ -227,11 +249,8 @@ final class Flood {
                 .isFalse();
     }
 
-    /** Deletes the keys, and describes what has happened. */
-    String end() {
-        for (int owner = 0; owner < owners; owner++) {
-            delete(owner);
-        }
+    /** Describes what has happened. */
+    String report() {
         int repetitions = clients.stream().mapToInt(FloodClient::repetitions).sum();
         String refusal = clients.stream()
                 .map(FloodClient::lastRefusal)

@@ -1,5 +1,6 @@
 package dev.varve.systemtests.requests;
 
+import dev.varve.systemtests.requests.FloodRow.Way;
 import dev.varve.systemtests.requests.Wire.Answer;
 import java.io.IOException;
 import java.time.Duration;
@@ -21,11 +22,17 @@ final class FloodClient {
     private final FloodServers servers;
     private final String user;
     private final int node;
+    private final Way way;
     private Duration perMebibyte = Duration.ZERO;
     private int repetitions;
     private String lastRefusal = "";
 
     FloodClient(FloodServers servers, String user, int node) {
+        this(servers, user, node, Way.PLAIN);
+    }
+
+    FloodClient(FloodServers servers, String user, int node, Way way) {
+        this.way = way;
         this.servers = servers;
         this.user = user;
         this.node = node;
@@ -52,6 +59,17 @@ final class FloodClient {
 
     Answer send(Row row, Input input) {
         return send(row, row.bytes(input, servers.secret(user)), false);
+    }
+
+    /** Sends a request without reading its answer. The caller closes the connection. */
+    Wire leaveOpen(Row row, Input input) throws IOException {
+        Wire wire = servers.connect(node, row.isRedis());
+        wire.resetOnClose();
+        if (row.isRedis()) {
+            wire.send(Wire.command(List.of("HELLO", "3", "AUTH", user, String.valueOf(servers.secret(user)))));
+        }
+        wire.send(row.bytes(input, servers.secret(user)));
+        return wire;
     }
 
     /**
@@ -87,9 +105,17 @@ final class FloodClient {
                 return login;
             }
         }
+        if (way == Way.IN_TRANSACTION) {
+            wire.call("MULTI");
+        } else if (way == Way.IN_DATABASE_1) {
+            wire.call("SELECT", "1");
+        }
         wire.slowDown(perMebibyte);
         wire.send(request);
         Answer answer = wire.answer(row);
+        if (way == Way.IN_TRANSACTION && !answer.isError()) {
+            return wire.call("EXEC");
+        }
         if (!awaitsValue || answer.isError()) {
             return answer;
         } else if (row.subscribes()) {

@@ -2,6 +2,7 @@ package dev.varve.systemtests.requests;
 
 import dev.varve.systemtests.requests.Row.Need;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -17,7 +18,17 @@ record FloodRow(
         Row row,
         @Nullable FloodData data,
         int pieces,
-        @Nullable Row wake) {
+        @Nullable Row wake,
+        Way way) {
+
+    /** How a request is sent. */
+    enum Way {
+        PLAIN,
+        IN_TRANSACTION,
+        IN_DATABASE_1,
+        /** Its keys lie in several shards. */
+        ACROSS_SHARDS
+    }
 
     /** So many pieces of the largest value are each too small for the allocator of large arrays. */
     private static final int MANY = 128;
@@ -55,6 +66,12 @@ record FloodRow(
             of(FloodData.STREAM, "xreadgroup group 1 1 streams $key 0"),
             of(FloodData.HASH, "eval return(redis.call('hget',KEYS[1],'a')) 1 $key"),
             of(FloodData.HASH, "eval return(redis.call('hset',KEYS[1],'b',redis.call('hget',KEYS[1],'a'))) 1 $key"),
+            of(FloodData.HASH, "eval_ro return(#ARGV[1]..redis.call('hget',KEYS[1],'a')) 1 $key $value"),
+            of(FloodData.HASH, "hget $key a").sent(Way.IN_TRANSACTION),
+            of(FloodData.HASH, "hset $key a $value").sent(Way.IN_TRANSACTION),
+            of(FloodData.STRING, "get $key").sent(Way.IN_TRANSACTION),
+            of(FloodData.NOTHING, "hget $value a").sent(Way.IN_DATABASE_1),
+            of(FloodData.NOTHING, "exists <$value>").ofMany().sent(Way.IN_DATABASE_1),
             of(FloodData.NOTHING, "restore $key 0 $dumped replace"),
             of(FloodData.NOTHING, "script load --$value"),
             of(FloodData.HASH, "hgetall $key").ofMany(),
@@ -67,34 +84,47 @@ record FloodRow(
             of(FloodData.NOTHING, "blpop $key 0").wokenBy("rpush $key $value"),
             of(FloodData.NOTHING, "xread block 0 streams $key $").wokenBy("xadd $key maxlen 1 * field $value"),
             of(FloodData.NOTHING, "subscribe $key").wokenBy("publish $key $value"),
-            new FloodRow(new Row(Need.READ, "GET /v1/watch?prefix=$prefix", ""), FloodData.NOTHING, 1, null)
+            new FloodRow(new Row(Need.READ, "GET /v1/watch?prefix=$prefix", ""), FloodData.NOTHING, 1, null, Way.PLAIN)
                     .wokenBy("mset $key $value"));
 
     private static FloodRow of(FloodData data, String line) {
-        return new FloodRow(new Row(Need.WRITE, line, null), data, 1, null);
+        return new FloodRow(new Row(Need.WRITE, line, null), data, 1, null, Way.PLAIN);
     }
 
     private FloodRow ofMany() {
-        return new FloodRow(row, data, MANY, wake);
+        return new FloodRow(row, data, MANY, wake, way);
+    }
+
+    private FloodRow sent(Way other) {
+        return new FloodRow(row, data, pieces, wake, other);
     }
 
     private FloodRow wokenBy(String line) {
-        return new FloodRow(row, data, pieces, new Row(Need.WRITE, line, null));
+        return new FloodRow(row, data, pieces, new Row(Need.WRITE, line, null), way);
     }
 
-    /** Returns a row for each request that may read, copy or write values. */
-    static List<FloodRow> all() {
+    /** Returns a row for each request that may read, copy or write values, and on shards one more if it can span. */
+    static List<FloodRow> all(boolean onShards) {
         Stream<FloodRow> ofTables = Requests.all().stream()
                 .filter(row -> ON_KEYS.contains(row.need())
                         || row.has("$value")
                         || ON_ALL_DATA.stream().anyMatch(row::isFor))
                 .distinct()
-                .map(row -> new FloodRow(row, null, 1, null));
-        return Stream.concat(ofTables, HEAVY.stream()).toList();
+                .map(row -> new FloodRow(row, null, 1, null, Way.PLAIN));
+        List<FloodRow> inOneShard = Stream.concat(ofTables, HEAVY.stream()).toList();
+        Stream<FloodRow> spanning = inOneShard.stream()
+                .filter(each -> onShards && each.way == Way.PLAIN)
+                .filter(each -> each.row.has("$other") || (each.pieces > 1 && each.row.repeats("$key")))
+                .map(each -> each.sent(Way.ACROSS_SHARDS));
+        return Stream.concat(inOneShard.stream(), spanning).toList();
     }
 
     boolean mustReachTheLimit() {
-        return AT_THE_LIMIT.contains(row.line());
+        return way == Way.PLAIN && AT_THE_LIMIT.contains(row.line());
+    }
+
+    boolean writes() {
+        return wake != null || row.need() == Need.WRITE || row.need() == Need.ALL_KEYS;
     }
 
     /** Returns whether the request deletes the keys of other users too. */
@@ -104,6 +134,11 @@ record FloodRow(
 
     @Override
     public String toString() {
-        return row + (pieces > 1 ? ", in " + pieces + " pieces" : "") + (wake == null ? "" : ", woken by " + wake);
+        return row
+                + (pieces > 1 ? ", in " + pieces + " pieces" : "")
+                + (wake == null ? "" : ", woken by " + wake)
+                + (way == Way.PLAIN
+                        ? ""
+                        : ", " + way.name().toLowerCase(Locale.ROOT).replace('_', ' '));
     }
 }

@@ -49,6 +49,7 @@ final class FloodServers implements AutoCloseable {
     private final List<Node> nodes = new ArrayList<>();
     private final List<ServerProcess> processes = new ArrayList<>();
     private final Map<String, String> secrets = new ConcurrentHashMap<>();
+    private final FloodKeys keys = new FloodKeys(this);
     private @Nullable ShardUnrest unrest;
 
     FloodServers(int mebibytes) {
@@ -144,6 +145,10 @@ final class FloodServers implements AutoCloseable {
     /** Returns the value limit, which the reference gives for this memory. */
     int valueBytesMax() {
         return Math.clamp(mebibytes * 3L / 64 / 8 * 8, 8, 64) << 20;
+    }
+
+    FloodKeys keys() {
+        return keys;
     }
 
     int count() {

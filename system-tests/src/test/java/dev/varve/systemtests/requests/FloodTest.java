@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.varve.systemtests.requests.Wire.Answer;
 import dev.varve.testkit.Seeds;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -26,8 +27,8 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * No request ends a node. For each {@linkplain FloodRow row}, 32 clients send it at once, on the largest values that
  * the server takes. Random mixes of rows follow, in which some clients are slow. No node may exit or exceed its control
- * group, each client must succeed in the end, and the small requests of another user must go on. The test prints the
- * highest anonymous memory of each node for each row.
+ * group, each client must succeed in the end, and the small requests of another user must go on. Idle clients block,
+ * subscribe and watch meanwhile. The test prints the highest anonymous memory of each node for each row.
  *
  * <p>Without properties, it sends the rows that have ever failed to one server with 512 MiB.
  *
@@ -48,7 +49,7 @@ class FloodTest {
     private static final long SAMPLE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
     private static final long NEIGHBOUR_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-    private static final String FIXED_ROWS = "hget |hset .key a|lpop .key$|set .*ifeq|xread block|PUT /put";
+    private static final String FIXED_ROWS = "hget .key|hset |publish|lpop .key$|set .*ifeq|xread block|PUT /put";
     private static final Pattern ROWS = Pattern.compile(System.getProperty("varve.flood.rows", FIXED_ROWS));
     private static final String[] PART =
             System.getProperty("varve.flood.part", "1/1").split("/", 2);
@@ -61,6 +62,13 @@ class FloodTest {
             new Row(Row.Need.WRITE, "hset $other field $value", null),
             new Row(Row.Need.READ, "hgetall $other", null),
             new Row(Row.Need.WRITE, "PUT /v1/key?key=$key", "$value"));
+
+    private static final String IDLE_PREFIX = Flood.PREFIX + "idle/";
+    private static final List<Row> IDLE_REQUESTS = List.of(
+            new Row(Row.Need.WRITE, "blpop $key 0", null),
+            new Row(Row.Need.READ, "subscribe $key", null),
+            new Row(Row.Need.READ, "client tracking on bcast prefix $prefix", null),
+            new Row(Row.Need.READ, "GET /v1/watch?prefix=$prefix", ""));
 
     @TempDir
     private Path directory;
@@ -92,7 +100,7 @@ class FloodTest {
     @TestFactory
     Stream<DynamicTest> noRequestEndsANode() {
         Stream<DynamicTest> rows =
-                FloodRow.all().stream().map(row -> test(row.toString(), servers -> one(servers, row)));
+                FloodRow.all(SHARDS).stream().map(row -> test(row.toString(), servers -> one(servers, row)));
         Stream<DynamicTest> mixes =
                 IntStream.rangeClosed(1, MIXES).mapToObj(i -> test("mix " + i, servers -> mix(servers, i)));
         List<DynamicTest> wanted = Stream.concat(rows, mixes)
@@ -118,6 +126,7 @@ class FloodTest {
                 }
                 loadScripts(servers);
                 step.run(servers);
+                servers.keys().deleteStale();
                 servers.assertSound();
             } catch (AssertionError | RuntimeException e) {
                 System.out.println("flood: " + name + " FAILS: " + e);
@@ -146,7 +155,7 @@ class FloodTest {
     private void mix(FloodServers servers, int number) {
         Random random = new Random(Seeds.first() * MIXES + number);
         List<FloodRow> all =
-                FloodRow.all().stream().filter(row -> !row.deletesAll()).toList();
+                FloodRow.all(SHARDS).stream().filter(row -> !row.deletesAll()).toList();
         List<Flood> floods = new ArrayList<>();
         for (int i = 1; i <= ROWS_OF_A_MIX; i++) {
             List<FloodRow> rows = i % 2 == 0 ? all : FloodRow.HEAVY;
@@ -158,7 +167,29 @@ class FloodTest {
         run(servers, floods);
     }
 
+    /** Idle clients make a node follow its log, also if nobody writes their keys. */
     private void run(FloodServers servers, List<Flood> floods) {
+        List<Wire> idle = new ArrayList<>();
+        try {
+            try {
+                for (int node = 0; node < servers.count(); node++) {
+                    for (Row row : IDLE_REQUESTS) {
+                        idle.add(new FloodClient(servers, "root", node).leaveOpen(row, Input.under(IDLE_PREFIX)));
+                    }
+                }
+                runAndReport(servers, floods);
+            } finally {
+                for (Wire wire : idle) {
+                    wire.close();
+                }
+            }
+        } catch (IOException e) {
+            servers.assertSound();
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private void runAndReport(FloodServers servers, List<Flood> floods) {
         long startNanos = System.nanoTime();
         CompletableFuture<Void> all =
                 CompletableFuture.allOf(floods.stream().map(Flood::start).toArray(CompletableFuture[]::new));
@@ -179,7 +210,7 @@ class FloodTest {
         servers.assertSound();
         all.join();
         String beside = neighbour.join();
-        List<String> rows = floods.stream().map(Flood::end).toList();
+        List<String> rows = floods.stream().map(Flood::report).toList();
         System.out.printf("flood: %s MiB, %d s, %s: %s%n", peaks, seconds, beside, String.join("\n    and ", rows));
     }
 
