@@ -30,8 +30,9 @@ class LauncherToolsTest {
     @BeforeEach
     void cloneOntoAnEmptySystem() throws IOException {
         system = system.toRealPath(); // On macOS it lies behind a symbolic link.
-        write("clone/varve", Files.readString(Path.of("..", "varve")).replaceAll("(?m)^ +(?=/)", "'" + system + "'"));
-        write("clone/packaging/varve", Files.readString(Path.of("..", "packaging", "varve")));
+        write("clone/varve", Files.readString(Path.of("..", "varve")));
+        String installed = Files.readString(Path.of("..", "packaging", "varve"));
+        write("clone/packaging/varve", installed.replaceAll("(?m)^ +(?=/)", "'" + system + "'"));
         Path bin = system.resolve("usr/bin");
         for (String tool : List.of("readlink", "sed", "mkdir", "ln", "rm", "date")) {
             program("usr/bin/" + tool, "exec '" + onPath(tool) + "' \"$@\"");
