@@ -5,6 +5,7 @@ import dev.varve.storage.format.Attributes;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
+import dev.varve.storage.memory.LazyBytes;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -239,12 +240,12 @@ public final class Changes implements AutoCloseable {
 
     private void show(FrameCursor frame, WriteVisitor visitor) {
         if (frame.kind() == FrameKind.MESSAGE && frame.keyspace() == Frames.EVENTS) {
-            visitor.event(frame.key(), frame::value);
+            visitor.event(frame.key(), new Value(frame));
         } else if (frame.kind() == FrameKind.MESSAGE) {
-            visitor.message(frame.key(), frame.keyspace() == Frames.SHARDED_CHANNELS, frame::value);
+            visitor.message(frame.key(), frame.keyspace() == Frames.SHARDED_CHANNELS, new Value(frame));
         } else if (frame.keyspace() == Frames.USER) {
             switch (frame.kind()) {
-                case FrameKind.PUT -> visitor.put(frame.key(), frame.hasAttributes(), frame::value);
+                case FrameKind.PUT -> visitor.put(frame.key(), frame.hasAttributes(), new Value(frame));
                 case FrameKind.DELETE -> {
                     if (frame.valueLength() == 0) {
                         visitor.delete(frame.key(), frame.deadlineMicros() != 0);
@@ -264,6 +265,20 @@ public final class Changes implements AutoCloseable {
                 && rowKeys.test(frame.key())) {
             rows = rows.isEmpty() ? new ArrayList<>() : rows;
             rows.add(new Row(frame.key(), frame.value()));
+        }
+    }
+
+    /** The value of the current frame. */
+    private record Value(FrameCursor frame) implements LazyBytes {
+
+        @Override
+        public int length() {
+            return frame.valueLength();
+        }
+
+        @Override
+        public byte[] get() {
+            return frame.value();
         }
     }
 

@@ -4,7 +4,8 @@ import java.util.function.Supplier;
 
 /**
  * Receives the changes and messages of a client write from {@link Changes#visitNext}, in their order. It may keep the
- * arrays. A supplier copies its bytes, and is valid only during the call.
+ * arrays. A supplier copies its bytes, and is valid only during the call. A large value takes no memory unless
+ * the visitor asks for it, and {@code LazyBytes.lengthOf} returns its length beforehand.
  *
  * @hidden
  */

@@ -15,7 +15,9 @@ import dev.varve.storage.versions.Applier;
 import dev.varve.storage.versions.Version;
 import dev.varve.storage.versions.VersionSet;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.function.LongSupplier;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -100,6 +102,8 @@ public final class AppliedWrites {
     /**
      * Reads one write after the other. A single node keeps the log that follows. Not thread-safe.
      *
+     * <p>It holds less than 256 KiB of any record. A larger value is loaded only if the sink asks for it.
+     *
      * <p>The revisions of a shard have gaps. A raise counts as a write without changes, so a reader stops at each
      * revision that was visible. While a write is read, {@link #revision} is the one just below that of the write.
      */
@@ -107,6 +111,7 @@ public final class AppliedWrites {
 
         private final EntryScanner entries = log.scanner();
         private final LongSupplier next = this::nextIndex;
+        private final UnaryOperator<FrameCursor.Source> keeping = this::keeping;
 
         /** Everything up to this revision was read. */
         private long revision;
@@ -162,14 +167,14 @@ public final class AppliedWrites {
         }
 
         /**
-         * Returns the size of the next record if {@link #next} would read one that is not in memory yet, otherwise 0.
-         * Returns 0 also if there is no further write.
+         * Returns the unread size of the record with the next write, unless that write is in memory already; otherwise
+         * 0. Returns 0 also if there is no further write.
          */
         public int bytesAhead() throws IOException {
-            if (frames != null || revision >= visible.revision()) {
+            if (revision >= visible.revision()) {
                 return 0;
             }
-            return reading(() -> seek().length());
+            return frames == null ? reading(() -> seek().length()) : frames.bytesAhead();
         }
 
         /**
@@ -212,6 +217,15 @@ public final class AppliedWrites {
             // A follower makes a change of users visible together with later writes. A watch must check these writes
             // against the new rights.
             users.awaitReported();
+            try {
+                readRecord(sink);
+            } catch (UncheckedIOException e) { // From the cursor of a large record.
+                throw e.getCause();
+            }
+            return true;
+        }
+
+        private void readRecord(Sink sink) throws IOException {
             FrameCursor found = frames == null ? reading(this::find) : frames;
             frames = null; // If a frame is damaged, the next call finds it again.
             if (index < commitIndex) {
@@ -219,7 +233,7 @@ public final class AppliedWrites {
                     sink.change(found);
                 }
                 moveOn();
-                return true;
+                return;
             }
             commitRevision = revision + 1;
             boolean more;
@@ -236,7 +250,6 @@ public final class AppliedWrites {
                 settledRevision = RevisionFrame.settledAfter(settledRevision, settledLimit, revision);
                 moveOn();
             }
-            return true;
         }
 
         /** Returns the frames of the next write, or of its next part. */
@@ -262,7 +275,7 @@ public final class AppliedWrites {
         }
 
         private @Nullable FrameCursor findIn(RecordHeader header) throws IOException {
-            FrameCursor found = entries.frames();
+            FrameCursor found = entries.frames(keeping);
             long at = header.firstRevision() - 1;
             settledLimit = RevisionFrame.SETTLES_ALL;
             while (found.next()) {
@@ -295,7 +308,7 @@ public final class AppliedWrites {
         private boolean isFirstPart(long candidate) throws IOException {
             requireKept(candidate);
             entries.move(candidate, applier.applied().index());
-            FrameCursor first = entries.frames();
+            FrameCursor first = entries.frames(keeping);
             return first.next() && WriteParts.numberOf(first.payload()) == 0;
         }
 
@@ -327,6 +340,20 @@ public final class AppliedWrites {
                 throw new IllegalArgumentException("the log no longer has entry " + index);
             }
             return entries.move(index, applied);
+        }
+
+        /** The cursor of a large record reads the file later, when the log may no longer have the entry. */
+        private FrameCursor.Source keeping(FrameCursor.Source file) {
+            long entry = entries.index();
+            return (target, offset) -> {
+                Version held = versions.acquire();
+                try {
+                    requireKept(entry);
+                    file.read(target, offset);
+                } finally {
+                    versions.release(held);
+                }
+            };
         }
 
         /** Reads from the log, whose segments stay meanwhile. */

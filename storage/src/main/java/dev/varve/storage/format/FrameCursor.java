@@ -1,7 +1,12 @@
 package dev.varve.storage.format;
 
+import static java.util.Objects.requireNonNull;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -9,6 +14,16 @@ import org.jspecify.annotations.Nullable;
  * cannot cause reads outside of it. Not thread-safe.
  */
 public final class FrameCursor {
+
+    /** The window of a {@link #streamed} cursor. It holds the header of a frame with the longest key. */
+    private static final int WINDOW_BYTES = 128 << 10;
+
+    /** The file of a {@link #streamed} cursor. */
+    @FunctionalInterface
+    public interface Source {
+        /** Fills a buffer, from index 0 to the limit, with the bytes at an offset of the file. */
+        void read(ByteBuffer target, int offset) throws IOException;
+    }
 
     private final ByteBuffer payload;
     /**
@@ -18,10 +33,20 @@ public final class FrameCursor {
     private final @Nullable FileName file;
 
     private final long segmentId;
-    private final int base;
     private final boolean verify;
     private final boolean salted;
     private final int supportedFlags;
+
+    /** Null if the whole payload is in memory. */
+    private @Nullable Source source;
+
+    /** The offset of {@link #payload} in its file. */
+    private int base;
+
+    /** The start and the end of the record's frames, as indexes of {@link #payload}. A window may have neither. */
+    private int start;
+
+    private int limit;
     private int next;
     private int at;
     private int end;
@@ -38,6 +63,7 @@ public final class FrameCursor {
         this.file = file;
         this.segmentId = segmentId;
         this.base = base;
+        this.limit = payload.limit();
         this.verify = verify;
         this.salted = salted;
         this.supportedFlags = supportedFlags;
@@ -66,6 +92,21 @@ public final class FrameCursor {
     }
 
     /**
+     * Like {@link #salted}, but reads the payload through a small window. It verifies a larger frame piece by piece,
+     * and loads its value only for {@link #value}. Offsets and {@link #payload} refer to the window. Both {@link #next}
+     * and {@link #value} throw an {@link UncheckedIOException} if they cannot read the file.
+     *
+     * @param length the size of the payload
+     */
+    public static FrameCursor streamed(Source source, int length, long segmentId, int base) {
+        FrameCursor cursor =
+                salted(ByteBuffer.allocate(Math.min(length, WINDOW_BYTES)).limit(0), segmentId, base);
+        cursor.source = source;
+        cursor.limit = length;
+        return cursor;
+    }
+
+    /**
      * Iterates over the frames of a log or value segment to read their values, which may be compressed. Verifies their
      * salted checksums.
      *
@@ -86,20 +127,20 @@ public final class FrameCursor {
      */
     public boolean next() throws CorruptionException, UnsupportedVersionException {
         at = next;
-        if (at == payload.limit()) {
+        if (at == limit) {
             return false;
+        } else if (source != null && !isInWindow(at)) {
+            moveWindow();
         }
-        int left = payload.limit() - at;
+        int left = limit - at;
         long length = left < Frames.HEADER_BYTES ? -1 : Frames.length(payload, at);
         if (length < Frames.HEADER_BYTES || length > left || payload.getInt(at + 10) < 0) {
             throw new CorruptionException(source(), (long) base + at, "a frame does not fit its record");
         }
         end = at + (int) length;
         next = end;
-        if (verify) {
-            if (plainChecksum() != Checksum.of(payload, at + 4, end - at - 4)) {
-                throw new CorruptionException(source(), (long) base + at, "a frame's checksum does not match");
-            }
+        if (verify && plainChecksum() != checksum()) {
+            throw wrongChecksum();
         }
         boolean expires = (flags() & Frames.EXPIRES) != 0;
         if (FrameKind.isUnsupported(kind())
@@ -123,9 +164,69 @@ public final class FrameCursor {
         return true;
     }
 
+    /** Returns whether the whole frame at an index is in memory. */
+    private boolean isInWindow(int frame) {
+        int loaded = payload.limit() - frame;
+        return loaded >= Frames.HEADER_BYTES && loaded >= Frames.length(payload, frame);
+    }
+
+    /** Lets the window begin with the current frame. */
+    private void moveWindow() {
+        base += at;
+        start -= at;
+        limit -= at;
+        at = 0;
+        read(payload.clear().limit(Math.min(payload.capacity(), limit)), 0);
+    }
+
+    private void read(ByteBuffer target, int from) {
+        try {
+            requireNonNull(source).read(target, base + from);
+            target.rewind();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private int checksum() {
+        if (end <= payload.limit()) {
+            return Checksum.of(payload, at + 4, end - at - 4);
+        }
+        CRC32C crc = checksumUpTo(payload.limit());
+        ByteBuffer piece = ByteBuffer.allocate(WINDOW_BYTES);
+        for (int from = payload.limit(); from < end; from += piece.limit()) {
+            read(piece.clear().limit(Math.min(WINDOW_BYTES, end - from)), from);
+            crc.update(piece);
+        }
+        return (int) crc.getValue();
+    }
+
+    private CRC32C checksumUpTo(int index) {
+        CRC32C crc = new CRC32C();
+        crc.update(payload.slice(at + 4, index - at - 4));
+        return crc;
+    }
+
+    private CorruptionException wrongChecksum() {
+        return new CorruptionException(source(), (long) base + at, "a frame's checksum does not match");
+    }
+
+    /** Returns 0 if the rest of the current client write is in memory, and otherwise the size of the record's rest. */
+    public int bytesAhead() {
+        if (limit <= payload.limit()) {
+            return 0;
+        }
+        int frame = at;
+        while (isInWindow(frame) && (frame == at || !Frames.isFirst(payload, frame))) {
+            frame += (int) Math.max(Frames.HEADER_BYTES, Frames.length(payload, frame)); // It is not verified yet.
+        }
+        boolean ends = frame > at && payload.limit() - frame >= Frames.HEADER_BYTES && Frames.isFirst(payload, frame);
+        return ends ? 0 : limit - at;
+    }
+
     private boolean isWellFormed() {
         return switch (kind()) {
-            case FrameKind.REVISION -> at == 0 && !first() && valueLength() >= RevisionFrame.VALUE_BYTES;
+            case FrameKind.REVISION -> at == start && !first() && valueLength() >= RevisionFrame.VALUE_BYTES;
             case FrameKind.COMMIT_REVISION -> valueLength() >= Long.BYTES;
             default -> true;
         };
@@ -161,7 +262,7 @@ public final class FrameCursor {
 
     /** True if this is a {@link RevisionFrame} that no write follows. */
     public boolean isRaise() {
-        return kind() == FrameKind.REVISION && end == payload.limit();
+        return kind() == FrameKind.REVISION && end == limit;
     }
 
     private String source() {
@@ -273,7 +374,16 @@ public final class FrameCursor {
     /** A copy of the value as stored. */
     public byte[] value() {
         byte[] value = new byte[valueLength()];
-        payload.get(valueOffset(), value);
+        if (end <= payload.limit()) {
+            payload.get(valueOffset(), value);
+            return value;
+        }
+        read(ByteBuffer.wrap(value), valueOffset());
+        CRC32C crc = checksumUpTo(valueOffset());
+        crc.update(value); // The file may return other bytes than it did for next().
+        if (plainChecksum() != (int) crc.getValue()) {
+            throw new UncheckedIOException(wrongChecksum());
+        }
         return value;
     }
 

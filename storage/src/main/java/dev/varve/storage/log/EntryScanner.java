@@ -8,6 +8,7 @@ import dev.varve.storage.format.RecordHeader;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -76,6 +77,11 @@ public final class EntryScanner {
         return header;
     }
 
+    /** Returns the index of the current entry. */
+    public long index() {
+        return index;
+    }
+
     /** True if nothing is between the current entry and the next one. */
     private boolean follows(long applied) {
         if (index >= lastOfRun) {
@@ -84,8 +90,27 @@ public final class EntryScanner {
         return index < lastOfRun;
     }
 
-    /** Returns the frames of the current entry, which the cursor verifies. Valid until the next move. */
-    public FrameCursor frames() throws IOException {
+    /**
+     * Returns the frames of the current entry, which the cursor verifies. Valid until the next move. A large entry is
+     * {@linkplain FrameCursor#streamed streamed}, so the cursor reads the file after this call.
+     *
+     * @param keeping wraps these reads, and keeps the segments from being removed during each
+     */
+    public FrameCursor frames(UnaryOperator<FrameCursor.Source> keeping) throws IOException {
+        Segment current = segment;
+        if (current == null || length <= WINDOW_BYTES) {
+            return loadFrames();
+        }
+        FrameCursor.Source file = (target, from) -> {
+            if (current.read(target, from) < target.limit()) {
+                throw endsEarly(current, from);
+            }
+        };
+        return FrameCursor.streamed(
+                keeping.apply(file), length - RecordHeader.BYTES, current.id(), offset + RecordHeader.BYTES);
+    }
+
+    private FrameCursor loadFrames() throws IOException {
         Segment current = segment;
         if (current == null) {
             throw new IllegalStateException("there is no current entry");
@@ -102,7 +127,7 @@ public final class EntryScanner {
      * @param header the result of the last move
      */
     public LogEntry entry(RecordHeader header) throws IOException {
-        FrameCursor frames = frames();
+        FrameCursor frames = loadFrames();
         while (frames.next()) {
             // next() verifies the frame.
         }
@@ -130,8 +155,12 @@ public final class EntryScanner {
         int read = current.read(window.clear().limit(wanted), offset);
         window.position(0).limit(read);
         if (read < bytes) {
-            throw new CorruptionException(current.name().toString(), offset, "the file ends within a record");
+            throw endsEarly(current, offset);
         }
+    }
+
+    private static CorruptionException endsEarly(Segment segment, int offset) {
+        return new CorruptionException(segment.name().toString(), offset, "the file ends within a record");
     }
 
     /** Releases the memory, and forgets the current entry. */

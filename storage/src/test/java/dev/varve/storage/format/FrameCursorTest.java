@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import org.junit.jupiter.api.Test;
@@ -238,5 +239,25 @@ class FrameCursorTest {
         assertThat(Frames.extraBytes(4)).isEqualTo(4);
         assertThat(Frames.extraBytes(8)).isEqualTo(4);
         assertThat(Frames.extraBytes(Frames.EXPIRES | Frames.CODEC_MASK)).isEqualTo(12);
+    }
+
+    @Test
+    void aStreamedCursorSaysWhetherTheNextWriteIsInItsWindow() throws IOException {
+        FrameEncoder frames = new FrameEncoder(0);
+        for (int length : new int[] {10, 10, 300_000, 10}) {
+            frames.add(FrameKind.PUT, true, Frames.USER, new byte[1], new byte[length]);
+        }
+        ByteBuffer file = frames.payload();
+        for (int at = 0; at < file.limit(); at += (int) Frames.length(file, at)) {
+            file.putInt(at, file.getInt(at) ^ Checksum.salt(7, at));
+        }
+        FrameCursor cursor = FrameCursor.streamed(
+                (target, offset) -> target.put(file.slice(offset, target.limit())), file.limit(), 7, 0);
+
+        for (int ahead : new int[] {0, 0, file.limit() - 2 * (Frames.HEADER_BYTES + 11), 0}) {
+            assertThat(cursor.next()).isTrue();
+            assertThat(cursor.bytesAhead()).isEqualTo(ahead);
+        }
+        assertThat(cursor.next()).isFalse();
     }
 }
