@@ -23,25 +23,34 @@ public final class WaitingMemory {
     /**
      * Reserves memory for a tenant.
      *
-     * @throws ServiceException if there is too little
+     * @throws ServiceException of kind {@code TOO_LARGE} if the tenant alone would exceed the limit, and
+     *     {@code OVERLOADED} if others hold the memory
      */
     void hold(Tenant tenant, long bytes) {
         if (bytes == 0) {
             return;
         }
         if (!waits.tryTake(tenant, bytes)) {
+            long held = waits.held(tenant);
+            if (held + bytes <= waits.capacity()) {
+                throw overloaded();
+            }
             throw new ServiceException(
                     ServiceException.Kind.TOO_LARGE,
-                    "your blocked commands and subscriptions use " + waits.held(tenant) + " bytes, and your share of"
+                    "your blocked commands and subscriptions use " + held + " bytes, and your share of"
                             + " this node has no room for " + bytes + " more. Wait for fewer keys or channels, or start"
                             + " the server with a larger --memory");
         }
         if (!requests.tryOverdraw(tenant, bytes, requests.capacity() / 2)) {
             waits.release(tenant, bytes);
-            throw new ServiceException(
-                    ServiceException.Kind.OVERLOADED,
-                    "the server has too little free memory for the command (--memory). Send it again later");
+            throw overloaded();
         }
+    }
+
+    private static ServiceException overloaded() {
+        return new ServiceException(
+                ServiceException.Kind.OVERLOADED,
+                "the server has too little free memory for the command (--memory). Send it again later");
     }
 
     void release(Tenant tenant, long bytes) {

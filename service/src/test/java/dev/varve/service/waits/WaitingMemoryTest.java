@@ -3,9 +3,11 @@ package dev.varve.service.waits;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
+import dev.varve.service.ServiceException;
 import org.junit.jupiter.api.Test;
 
 class WaitingMemoryTest {
@@ -21,7 +23,7 @@ class WaitingMemoryTest {
         memory.hold(ANN, 1200);
         assertThatThrownBy(() -> memory.hold(ANN, 1)).hasMessageContaining("no room for 1 more");
         memory.hold(BOB, 200);
-        assertThatThrownBy(() -> memory.hold(BOB, 1)).hasMessageContaining("no room for 1 more");
+        assertThatThrownBy(() -> memory.hold(BOB, 1)).hasMessageContaining("Send it again later");
         memory.hold(Tenant.connection(1), 100);
         memory.hold(ANN, 0); // A client repeats a subscription.
 
@@ -29,6 +31,23 @@ class WaitingMemoryTest {
         memory.hold(BOB, 800);
         assertThat(memory.heldBytes()).isEqualTo(1100);
         assertThat(requests.held(BOB)).isEqualTo(1000);
+    }
+
+    @Test
+    void aRefusalIsFinalOnlyIfTheTenantAloneIsAboveTheLimit() {
+        memory.hold(ANN, 1100);
+        memory.hold(BOB, 100);
+
+        assertThat(refusal(BOB, 1100)).isEqualTo(ServiceException.Kind.OVERLOADED);
+        assertThat(refusal(BOB, 1101)).isEqualTo(ServiceException.Kind.TOO_LARGE);
+
+        memory.release(ANN, 1100);
+        memory.hold(BOB, 1100);
+    }
+
+    private ServiceException.Kind refusal(Tenant tenant, long bytes) {
+        return catchThrowableOfType(ServiceException.class, () -> memory.hold(tenant, bytes))
+                .kind();
     }
 
     @Test
