@@ -149,7 +149,7 @@ final class ClientPorts {
         LogSyncMetrics syncs = new LogSyncMetrics();
         served.addListener(syncs);
         loops.network().traffic().serve(served);
-        ShardLogs logs = new ShardLogs(served, pool);
+        ShardLogs logs = new ShardLogs(served, pool, environment.allocator());
         AuditLog audit = new AuditLog(() -> served.view().node(), environment.wallClock(), journal.events());
         BackupService backups = new BackupService(served, pool, audit, journal, environment);
         ClusterAdmin admin = new ClusterAdmin(served, audit);

@@ -352,6 +352,11 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         output.hold(bytes);
     }
 
+    /** Counts what an unread message holds in the allocator, and with a negative size its end. */
+    public final void countMessages(long bytes) {
+        output.countMessages(bytes);
+    }
+
     /** Frees the memory of what has been sent, and continues if a request has waited for such memory. */
     final void checkOutput() {
         output.measure();

@@ -40,7 +40,7 @@ public final class NetworkContext {
             Timeouts timeouts, RequestMemory memory, int connectionsMax, LongSupplier ticker, InstantSource wallClock) {
         this.timeouts = timeouts;
         this.memory = memory;
-        this.unsent = new UnsentMemory(memory.capacityBytes(), UnsentMemory::isDirectMemoryScarce);
+        this.unsent = new UnsentMemory(memory.capacityBytes(), UnsentMemory::isDirectMemoryScarce, memory::isBlockedBy);
         this.connectionLimit = new ConnectionLimit(connectionsMax);
         this.ticker = ticker;
         this.lastTenant = new AtomicLong((wallClock.millis() << 20) ^ (ticker.getAsLong() & 0xFFFFF));

@@ -5,6 +5,7 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.ChannelPromise;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Charges the buffers that wait for one socket to the {@link UnsentMemory}, with their whole capacity. It is the
@@ -39,6 +40,7 @@ final class OutputMeter extends ChannelOutboundHandlerAdapter implements UnsentM
     /** What the socket has taken since {@link #promptNanos}, besides its part of the oldest buffer. */
     private long takenBytes;
 
+    private final AtomicLong messageBytes = new AtomicLong();
     private boolean behind;
     private volatile long promptNanos;
     private volatile boolean evicted;
@@ -124,6 +126,16 @@ final class OutputMeter extends ChannelOutboundHandlerAdapter implements UnsentM
     @Override
     public long promptNanos() {
         return promptNanos;
+    }
+
+    /** See {@link Connection#countMessages}. */
+    void countMessages(long bytes) {
+        messageBytes.addAndGet(bytes);
+    }
+
+    @Override
+    public long messageBytes() {
+        return messageBytes.get();
     }
 
     @Override

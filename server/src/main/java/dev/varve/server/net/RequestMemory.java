@@ -23,6 +23,7 @@ public final class RequestMemory {
     private final FairBudget small;
     private final FairBudget large;
     private final FairBudget transfers;
+    private final Allocator allocator;
     private final long shareBytes;
     private final long partBytes;
     private final long leaseBytesMax;
@@ -32,6 +33,7 @@ public final class RequestMemory {
      * @param allocator is charged for large requests, and has the memory for uploads and downloads
      */
     public RequestMemory(long capacityBytes, long largestBytes, Allocator allocator) {
+        this.allocator = allocator;
         long quarter = allocator.sureBytes(Purpose.TRANSFER) / 4;
         transfers = new FairBudget(3 * quarter, quarter).chargeTo(allocator, Purpose.TRANSFER);
         // Makes room for a few small requests even if all limits are tiny.
@@ -92,6 +94,14 @@ public final class RequestMemory {
     /** The budget of large requests and answers. */
     public FairBudget large() {
         return large;
+    }
+
+    /**
+     * Returns whether the unread messages of slow subscribers take too much. They may keep an eighth of the allocator's
+     * part for requests, and more while nothing waits for that part.
+     */
+    boolean isBlockedBy(long messageBytes) {
+        return messageBytes > allocator.sureBytes(Purpose.REQUEST) / 8 && allocator.isWanted(Purpose.REQUEST);
     }
 
     /** The budget of uploads and downloads. See {@link TransferLease}. */

@@ -14,6 +14,7 @@ import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,6 +28,8 @@ import org.slf4j.LoggerFactory;
  *   <li>The slowest clients of the heaviest tenant are closed, if they have been slow for a second.
  *   <li>Answers that were under way can exceed the budget. At one and a half times its size, nobody gets that second.
  * </ol>
+ *
+ * <p>Large messages also hold memory of the allocator. Their slow clients are closed if other work waits for it.
  *
  * <p>Thread-safe.
  */
@@ -46,6 +49,9 @@ final class UnsentMemory {
         /** When the client last read promptly. */
         long promptNanos();
 
+        /** What the client's unread messages hold in the allocator. */
+        long messageBytes();
+
         /** Closes the connection soon. Must not block. */
         void evict();
     }
@@ -59,6 +65,7 @@ final class UnsentMemory {
 
     private final FairBudget budget;
     private final BooleanSupplier scarce;
+    private final LongPredicate blocking;
 
     /** That of the budget, or a quarter of it while direct memory is scarce. Written under the lock. */
     private volatile long capacity;
@@ -80,9 +87,13 @@ final class UnsentMemory {
     /** Written under the lock. */
     private volatile long usedBytes;
 
-    /** @param scarce tells whether the memory from which buffers come is running out */
-    UnsentMemory(long capacityBytes, BooleanSupplier scarce) {
+    /**
+     * @param scarce tells whether the memory from which buffers come is running out
+     * @param blocking tells whether messages of this size are in the way of other work
+     */
+    UnsentMemory(long capacityBytes, BooleanSupplier scarce, LongPredicate blocking) {
         this.scarce = scarce;
+        this.blocking = blocking;
         this.capacity = capacityBytes;
         this.budget = new FairBudget(capacityBytes, 0);
     }
@@ -135,12 +146,37 @@ final class UnsentMemory {
         }
     }
 
-    /** Evicts slow clients if the budget is full. Called some times a second. */
+    /** Evicts slow clients if the budget is full, or if their messages are in the way. Called some times a second. */
     synchronized void relieve(long now) {
         if (isFull()) {
             evict(capacity - capacity / 8, GRACE_NANOS, now);
+        } else if (usedBytes > 0) {
+            evictSubscriber(now);
         }
         log(now);
+    }
+
+    /** Evicts only one client, since its memory becomes free later, on its own thread. */
+    @GuardedBy("this")
+    private void evictSubscriber(long now) {
+        long messageBytes = 0;
+        long heaviestBytes = 0;
+        Client heaviest = null;
+        for (Map.Entry<Client, Charge> each : charges.entrySet()) {
+            Client client = each.getKey();
+            if (client.messageBytes() > 0 && now - client.promptNanos() >= GRACE_NANOS) {
+                messageBytes += client.messageBytes();
+                long held = budget.held(each.getValue().tenant);
+                heaviest = held > heaviestBytes ? client : heaviest;
+                heaviestBytes = Math.max(held, heaviestBytes);
+            }
+        }
+        if (heaviest != null && blocking.test(messageBytes)) {
+            release(heaviest);
+            heaviest.evict();
+            usedBytes = budget.used();
+            unlogged++;
+        }
     }
 
     @GuardedBy("this")
@@ -181,7 +217,7 @@ final class UnsentMemory {
         if (unlogged > 0 && (loggedNanos == null || now - loggedNanos >= GRACE_NANOS)) {
             logger.info(
                     "Closed {} connections that read too slowly, because unsent answers and messages have filled"
-                            + " their {} bytes (--memory)",
+                            + " their {} bytes, or the memory for requests (--memory)",
                     unlogged,
                     capacity);
             unlogged = 0;

@@ -6,6 +6,8 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.CompositeByteBuf;
 import io.netty.buffer.Unpooled;
+import io.netty.buffer.UnpooledByteBufAllocator;
+import io.netty.buffer.UnpooledHeapByteBuf;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +29,25 @@ final class RespWriter extends RespEncoder {
 
     /** Where short pieces go: the output itself, or the next part of a composite. */
     private ByteBuf next;
+
+    /** The task for the end of the value that is being written; or null. */
+    private @Nullable Runnable released;
+
+    /** A value in a composite, which reports its end. */
+    private static final class Lent extends UnpooledHeapByteBuf {
+        private final Runnable released;
+
+        Lent(byte[] bytes, Runnable released) {
+            super(UnpooledByteBufAllocator.DEFAULT, bytes, bytes.length);
+            this.released = released;
+        }
+
+        @Override
+        protected void deallocate() {
+            super.deallocate();
+            released.run();
+        }
+    }
 
     /** The owner of the output. */
     interface Output {
@@ -61,6 +82,19 @@ final class RespWriter extends RespEncoder {
                 : out.toString(start + 1, Math.min(length - 1, ERROR_BYTES_MAX), StandardCharsets.ISO_8859_1);
     }
 
+    /** Writes a bulk string, and runs a task when the output no longer refers to the array. */
+    void bulk(byte[] bytes, Runnable whenReleased) {
+        released = whenReleased;
+        try {
+            bulk(bytes);
+        } finally {
+            if (released != null) { // The bytes were copied.
+                released = null;
+                whenReleased.run();
+            }
+        }
+    }
+
     @Override
     public void encoded(byte[] bytes) {
         if (bytes.length >= Allocator.LARGE_BYTES && !(out instanceof CompositeByteBuf)) { // As in ECHO.
@@ -70,7 +104,9 @@ final class RespWriter extends RespEncoder {
         if (out instanceof CompositeByteBuf parts && next.readableBytes() + bytes.length >= PART_BYTES) {
             finish();
             if (bytes.length >= PART_BYTES) {
-                parts.addComponent(true, Unpooled.wrappedBuffer(bytes));
+                ByteBuf value = released == null ? Unpooled.wrappedBuffer(bytes) : new Lent(bytes, released);
+                released = null;
+                parts.addComponent(true, value);
                 return;
             }
         }

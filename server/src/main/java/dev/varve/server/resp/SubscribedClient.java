@@ -12,7 +12,6 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executor;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,7 +26,9 @@ final class SubscribedClient implements Subscriber {
 
     private static final int PUSH_BYTES = 64;
 
-    private record Push(int bytes, Consumer<RespWriter> encoder) {}
+    /** @param chargedBytes the result of {@link Message#retain} */
+    @SuppressWarnings("ArrayRecordComponent") // Never compared.
+    private record Push(int bytes, byte @Nullable [] pattern, Message message, long chargedBytes) {}
 
     private final RespConnection connection;
     private final Channels.Subscriptions subscriptions;
@@ -150,7 +151,7 @@ final class SubscribedClient implements Subscriber {
                     + message.channel().length
                     + message.payload().length;
             if (keepsUp()) {
-                held.add(new Push(bytes, out -> write(out, pattern, message)));
+                held.add(new Push(bytes, pattern, message, message.retain()));
                 setHeldBytes(heldBytes + bytes);
                 if (connection.allAnswered()) {
                     sendHeld();
@@ -159,14 +160,26 @@ final class SubscribedClient implements Subscriber {
         });
     }
 
-    private static void write(RespWriter out, byte @Nullable [] pattern, Message message) {
+    /** A large payload is not copied, so its memory stays charged until the socket has taken it. */
+    private void write(RespWriter out, Push push) {
+        byte[] pattern = push.pattern;
+        Message message = push.message;
         out.push(pattern == null ? 3 : 4);
         out.bulk(pattern != null ? "pmessage" : message.isSharded() ? "smessage" : "message");
         if (pattern != null) {
             out.bulk(pattern);
         }
         out.bulk(message.channel());
-        out.bulk(message.payload());
+        if (push.chargedBytes == 0) {
+            out.bulk(message.payload());
+            return;
+        }
+        var _ = message.retain();
+        connection.countMessages(push.chargedBytes);
+        out.bulk(message.payload(), () -> {
+            connection.countMessages(-push.chargedBytes);
+            message.release();
+        });
     }
 
     /** Disconnects the client and returns false if it is too far behind. */
@@ -190,7 +203,17 @@ final class SubscribedClient implements Subscriber {
 
     private void sendHeld() {
         repliesSinceHeld = 0;
-        held.forEach(push -> connection.push(push.bytes, push.encoder));
+        for (int i = 0; i < held.size(); i++) {
+            Push push = held.get(i);
+            connection.push(push.bytes, out -> write(out, push));
+        }
+        dropHeld();
+    }
+
+    private void dropHeld() {
+        for (int i = 0; i < held.size(); i++) {
+            held.get(i).message.release();
+        }
         held.clear();
         setHeldBytes(0);
     }
@@ -246,8 +269,7 @@ final class SubscribedClient implements Subscriber {
     void close() {
         closed = true;
         counts.clear();
-        held.clear();
-        setHeldBytes(0);
+        dropHeld();
         subscriptions.close();
     }
 

@@ -15,7 +15,8 @@ class UnsentMemoryTest {
     private static final long NOW = 100 * GRACE_NANOS;
 
     private boolean scarce;
-    private final UnsentMemory memory = new UnsentMemory(800, () -> scarce);
+    private boolean wanted;
+    private final UnsentMemory memory = new UnsentMemory(800, () -> scarce, bytes -> wanted && bytes > 100);
     private final List<String> evicted = new ArrayList<>();
 
     /** Adds a client that has been slow for some seconds. */
@@ -24,6 +25,11 @@ class UnsentMemoryTest {
             @Override
             public long promptNanos() {
                 return slowSeconds == 0 ? Long.MAX_VALUE / 2 : NOW - slowSeconds * GRACE_NANOS;
+            }
+
+            @Override
+            public long messageBytes() {
+                return name.contains("subscriber") ? bytes : 0;
             }
 
             @Override
@@ -40,6 +46,22 @@ class UnsentMemoryTest {
         memory.relieve(NOW);
         assertThat(evicted).isEmpty();
         assertThat(memory.hasRoom(ANN)).isTrue();
+    }
+
+    @Test
+    void slowSubscribersGoWhileOtherWorkWaitsForTheirMemory() {
+        hold("light subscriber", BOB, 100, 50);
+        hold("slow subscriber", ANN, 150, 2);
+        hold("prompt subscriber", ANN, 200, 0);
+        hold("slow reader of replies", ANN, 200, 50);
+        memory.relieve(NOW);
+        assertThat(evicted).isEmpty();
+
+        wanted = true;
+        memory.relieve(NOW);
+        memory.relieve(NOW);
+
+        assertThat(evicted).containsExactly("slow subscriber");
     }
 
     @Test

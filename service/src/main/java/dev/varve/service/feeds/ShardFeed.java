@@ -228,6 +228,7 @@ public final class ShardFeed implements AutoCloseable {
     /**
      * Shows the next record, which may have nothing for these keys.
      *
+     * @param visitor if it throws, the feed stays before the record
      * @return false if no record is at hand
      * @throws ServiceException of kind {@code COMPACTED} if no replica has the record, and {@code NO_LEADER} if none
      *     has sent it for a long time

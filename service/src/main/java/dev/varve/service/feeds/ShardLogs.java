@@ -16,6 +16,7 @@ import dev.varve.sharding.catalogue.KnownGaps;
 import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
+import dev.varve.storage.memory.Allocator;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -50,6 +51,7 @@ public final class ShardLogs {
 
     private final ServedStore served;
     private final ReadPool pool;
+    private final Allocator allocator;
     private final @Nullable ShardHost host;
     private final Shards shards;
     private final Map<Integer, ShardRevisions> revisions = new ConcurrentHashMap<>();
@@ -70,10 +72,17 @@ public final class ShardLogs {
     /** A revision of a shard that has all writes which were answered before some moment, and its keys then. */
     public record Confirmed(long revision, Descriptor shard) {}
 
-    /** @param pool reads the log for other nodes */
+    /** Creates logs whose readers are refused no memory. */
     public ShardLogs(ServedStore served, ReadPool pool) {
+        this(served, pool, Allocator.unlimited());
+    }
+
+    /** @param pool reads the log for other nodes */
+    @SuppressWarnings("exports") // Only modules that may use the allocator call it.
+    public ShardLogs(ServedStore served, ReadPool pool, Allocator allocator) {
         this.served = served;
         this.pool = pool;
+        this.allocator = allocator;
         this.host = served.shards();
         this.shards = Shards.of(served);
         forgetGoneIn(revisions);
@@ -91,6 +100,11 @@ public final class ShardLogs {
 
     public ReadPool pool() {
         return pool;
+    }
+
+    @SuppressWarnings("exports") // Only modules that may use the allocator call it.
+    public Allocator allocator() {
+        return allocator;
     }
 
     public PastStrings pastStrings() {

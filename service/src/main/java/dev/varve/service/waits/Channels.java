@@ -79,7 +79,7 @@ public final class Channels implements AutoCloseable {
         this.memory = memory;
         this.topics = new Topics(name -> logs.served().users().known().named(name));
         this.follower = new LogFollower("varve-channels", logs, Interest.Kind.MESSAGES, new Published());
-        this.feeds = new Feeds(topics, databases, follower, this::disconnect);
+        this.feeds = new Feeds(topics, new EventMemory(logs.allocator()), databases, follower, this::disconnect);
     }
 
     /** Returns the empty subscriptions of a client, which must close them. */
@@ -254,8 +254,9 @@ public final class Channels implements AutoCloseable {
                             .mapToLong(name -> new Topic(kind, name).weight)
                             .sum();
             if (weight > 0 && !weights.tryTake(target.tenant, weight)) {
+                boolean wouldFitAlone = weights.held(target.tenant) + weight <= WEIGHT_MAX;
                 throw new ServiceException(
-                        ServiceException.Kind.TOO_LARGE,
+                        wouldFitAlone ? ServiceException.Kind.OVERLOADED : ServiceException.Kind.TOO_LARGE,
                         "your share of this node has no room for patterns with " + weight + " more bytes from their"
                                 + " first wildcard on; for all your patterns the limit is " + WEIGHT_MAX
                                 + " at most. Subscribe to channels, or use fewer or shorter patterns");
@@ -394,6 +395,11 @@ public final class Channels implements AutoCloseable {
         @Override
         public WriteVisitor visitor() {
             return feeds.router();
+        }
+
+        @Override
+        public void recordEnded(long revision) {
+            feeds.recordEnded();
         }
 
         @Override

@@ -22,6 +22,7 @@ final class Deliveries {
     private record Delivery(Subscriber subscriber, Runnable call) {}
 
     private final Map<Executor, List<Delivery>> gathered = new HashMap<>();
+    private final List<Message> retained = new ArrayList<>(0);
     private long bytes;
 
     /** Adds a call, which makes the subscriber send about so many bytes. */
@@ -29,6 +30,13 @@ final class Deliveries {
         gathered.computeIfAbsent(subscriber.thread(), absent -> new ArrayList<>())
                 .add(new Delivery(subscriber, call));
         bytes += DELIVERY_BYTES + sentBytes;
+    }
+
+    /** Keeps the memory of a message charged until all calls are done. */
+    void retain(Message message) {
+        if (message.retain() > 0) {
+            retained.add(message);
+        }
     }
 
     /** The size of all calls. */
@@ -41,6 +49,7 @@ final class Deliveries {
         AtomicInteger open = new AtomicInteger(gathered.size() + 1);
         Runnable ended = () -> {
             if (open.decrementAndGet() == 0) {
+                retained.forEach(Message::release);
                 done.run();
             }
         };

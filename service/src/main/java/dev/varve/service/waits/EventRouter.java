@@ -11,6 +11,8 @@ import dev.varve.service.waits.Feed.Event;
 import dev.varve.service.waits.Topics.Topic;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteVisitor;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.LazyBytes;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -18,10 +20,12 @@ import java.util.List;
 import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Turns the log into events for the feeds that they may concern. It matches no pattern, and passes over the feeds whose
- * user may not read the channel or the key. Used only on the follower's thread.
+ * user may not read the channel or the key. It loads a message only with the memory for it. Used only on the follower's
+ * thread.
  */
 final class EventRouter implements WriteVisitor {
 
@@ -32,19 +36,29 @@ final class EventRouter implements WriteVisitor {
     private static final byte[] DEL = Names.bytes((char) EventSetting.BASIC + KeyEvent.DEL.text());
     private static final byte[] EXPIRED = Names.bytes((char) EventSetting.BASIC + KeyEvent.EXPIRED.text());
 
+    private static final byte[] NOTHING = {};
+
     private final Topics topics;
+    private final EventMemory memory;
     private final int databases;
     private final Collection<Feed> feeds;
     private final LongSupplier revision;
-    private final BiConsumer<Feed, Event> sink;
+    private final BiConsumer<Feed, @Nullable Event> sink;
 
     /**
      * @param databases the number of Redis databases, by which notifications name keys
      * @param revision returns the revision of the write that is being visited
+     * @param sink receives null in place of an event for which there is no memory
      */
     EventRouter(
-            Topics topics, int databases, Collection<Feed> feeds, LongSupplier revision, BiConsumer<Feed, Event> sink) {
+            Topics topics,
+            EventMemory memory,
+            int databases,
+            Collection<Feed> feeds,
+            LongSupplier revision,
+            BiConsumer<Feed, @Nullable Event> sink) {
         this.topics = topics;
+        this.memory = memory;
         this.databases = databases;
         this.feeds = feeds;
         this.revision = revision;
@@ -53,20 +67,33 @@ final class EventRouter implements WriteVisitor {
 
     @Override
     public void message(byte[] channel, boolean sharded, Supplier<byte[]> payload) {
-        Topic exact =
-                topics.find(sharded ? SubscriptionKind.SHARD_CHANNEL : SubscriptionKind.CHANNEL, Names.of(channel));
+        String name = Names.of(channel);
+        Topic exact = topics.find(sharded ? SubscriptionKind.SHARD_CHANNEL : SubscriptionKind.CHANNEL, name);
         if (exact == null && (sharded || topics.all(SubscriptionKind.PATTERN).isEmpty())) {
             return;
         }
-        byte[] bytes = payload.get();
-        List<Message> messages = List.of(Message.published(channel, bytes, sharded));
-        Event event = new Event(revision.getAsLong(), EVENT_BYTES + channel.length + bytes.length, () -> messages);
+        boolean namesKey = name.startsWith(Topics.NOTIFIED); // The right then depends on the payload.
+        byte[] bytes = NOTHING;
+        Event event = null;
         for (Feed feed : feeds) {
             boolean wanted = feed.has(exact) || (!sharded && feed.weight() > 0);
-            if (wanted && (feed.hasOtherUsers || mayRead(topics, feed, channel, bytes))) {
+            if (!wanted || !(namesKey || feed.hasOtherUsers || mayRead(topics, feed, channel, NOTHING))) {
+                continue;
+            } else if (event == null
+                    && memory.tryTake(EVENT_BYTES + channel.length + Allocator.sizeOf(LazyBytes.lengthOf(payload)))) {
+                bytes = payload.get();
+                event = published(channel, bytes, sharded);
+            }
+            if (event == null || !namesKey || feed.hasOtherUsers || mayRead(topics, feed, channel, bytes)) {
                 sink.accept(feed, event);
             }
         }
+    }
+
+    private Event published(byte[] channel, byte[] payload, boolean sharded) {
+        List<Message> messages = List.of(Message.published(channel, payload, sharded, memory.charge()));
+        int bytes = EVENT_BYTES + channel.length + payload.length;
+        return new Event(revision.getAsLong(), bytes, memory.charge(), () -> messages);
     }
 
     /** Returns whether the user of a feed may receive a message. Any thread may call it. */
@@ -91,9 +118,10 @@ final class EventRouter implements WriteVisitor {
         for (Feed feed : feeds) {
             boolean wanted = feed.wantsNotifications() || (!isOnlyBasic && feed.weight() > 0);
             if (wanted && (feed.hasOtherUsers || mayRead(feed, key))) {
-                event = event == null
-                        ? new Event(revision.getAsLong(), EVENT_BYTES + key.length, () -> notifications(key, bytes))
-                        : event;
+                int size = EVENT_BYTES + key.length;
+                if (event == null && memory.tryTake(size)) {
+                    event = new Event(revision.getAsLong(), size, memory.charge(), () -> notifications(key, bytes));
+                }
                 sink.accept(feed, event);
             }
         }

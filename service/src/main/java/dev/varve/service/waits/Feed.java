@@ -1,6 +1,7 @@
 package dev.varve.service.waits;
 
 import dev.varve.commands.sharing.Tenant;
+import dev.varve.service.waits.EventMemory.Charge;
 import dev.varve.service.waits.Topics.Topic;
 import java.util.ArrayDeque;
 import java.util.Collections;
@@ -28,13 +29,32 @@ final class Feed {
     /** Any other step counts as so many comparisons. */
     private static final int STEP_WORK = 64;
 
-    /**
-     * A message or a keyspace event of the log. Feeds share it.
-     *
-     * @param revision orders it among the tasks: a {@linkplain LogFollower#position position} of the follower
-     * @param bytes its memory
-     */
-    record Event(long revision, int bytes, Supplier<List<Message>> messages) {}
+    /** A message or a keyspace event of the log. Feeds share it. */
+    static final class Event {
+
+        /** Orders it among the tasks: a {@linkplain LogFollower#position position} of the follower. */
+        private final long revision;
+
+        private final int bytes;
+        private final @Nullable Charge charge;
+        private final Supplier<List<Message>> messages;
+
+        /** The number of feeds that have it. */
+        private int holders;
+
+        /** @param charge has its memory; null if that is not charged */
+        Event(long revision, int bytes, @Nullable Charge charge, Supplier<List<Message>> messages) {
+            this.revision = revision;
+            this.bytes = bytes;
+            this.charge = charge;
+            this.messages = messages;
+        }
+
+        /** Returns this event with another revision. */
+        Event at(long other) {
+            return new Event(other, bytes, charge, messages);
+        }
+    }
 
     /** What to do after the events up to a revision. */
     private record Task(long revision, Consumer<Deliveries> work) {}
@@ -69,6 +89,7 @@ final class Feed {
     volatile boolean hasOtherUsers;
 
     private final Topics topics;
+    private final EventMemory memory;
     private final Map<Topic, Group> channels = new ConcurrentHashMap<>();
     private final Map<Topic, Group> patterns = new ConcurrentHashMap<>();
     private @Nullable List<Group> patternsCopy;
@@ -80,6 +101,7 @@ final class Feed {
     private long eventBytes;
 
     // The delivery in progress.
+    private @Nullable Event current;
     private Iterator<Message> messages = Collections.emptyIterator();
     private @Nullable Message message;
     private Iterator<Group> unmatched = Collections.emptyIterator();
@@ -87,9 +109,10 @@ final class Feed {
     private List<Subscriber> receivers = List.of();
     private int served;
 
-    Feed(Tenant tenant, Topics topics) {
+    Feed(Tenant tenant, Topics topics, EventMemory memory) {
         this.tenant = tenant;
         this.topics = topics;
+        this.memory = memory;
     }
 
     // ---- Subscriptions ----
@@ -162,6 +185,27 @@ final class Feed {
     void add(Event event) {
         events.add(event);
         eventBytes += event.bytes;
+        if (event.charge != null) {
+            event.charge.retain();
+        } else if (event.holders++ == 0) {
+            memory.countUncharged(event.bytes);
+        }
+    }
+
+    private void release(Event event) {
+        if (event.charge != null) {
+            event.charge.release();
+        } else if (--event.holders == 0) {
+            memory.countUncharged(-event.bytes);
+        }
+    }
+
+    /** Drops the events that were added last, and whose delivery has not begun. */
+    void dropLast(int count) {
+        for (int i = 0; i < count; i++) {
+            eventBytes -= events.getLast().bytes;
+            release(events.removeLast());
+        }
     }
 
     /** Runs a task after the events up to a revision, and before the later ones. */
@@ -181,7 +225,11 @@ final class Feed {
 
     /** Returns whether a message is being delivered, or waits for that. */
     boolean hasMessages() {
-        return served < receivers.size() || unmatched.hasNext() || messages.hasNext() || !events.isEmpty();
+        return current != null
+                || served < receivers.size()
+                || unmatched.hasNext()
+                || messages.hasNext()
+                || !events.isEmpty();
     }
 
     boolean hasTasks() {
@@ -195,14 +243,17 @@ final class Feed {
 
     /** Drops the messages, which have no subscriber any more. */
     void dropMessages() {
-        events.clear();
-        eventBytes = 0;
-        messages = Collections.emptyIterator();
+        dropLast(events.size());
         unmatched = Collections.emptyIterator();
-        endMessage();
+        endEvent();
     }
 
-    private void endMessage() {
+    private void endEvent() {
+        if (current != null) {
+            release(current);
+            current = null;
+        }
+        messages = Collections.emptyIterator();
         message = null;
         receivers = List.of();
     }
@@ -250,19 +301,20 @@ final class Feed {
         Message delivered = Objects.requireNonNull(message);
         byte[] pattern = matched != null && matched.isPattern() ? matched.bytes : null;
         Subscriber subscriber = receivers.get(served++);
+        out.retain(delivered);
         out.add(subscriber, bytes, () -> subscriber.receive(pattern, delivered));
     }
 
     /** Tries a pattern, and returns the work. */
     private long match(Group group) {
-        Message current = Objects.requireNonNull(message);
-        if (current.isBasic() && !group.topic.isNotified()) {
+        Message offered = Objects.requireNonNull(message);
+        if (offered.isBasic() && !group.topic.isNotified()) {
             return 0;
         }
-        if (group.topic.matches(current.channel())) {
+        if (group.topic.matches(offered.channel())) {
             select(group);
         }
-        return (long) group.topic.weight * current.channel().length;
+        return (long) group.topic.weight * offered.channel().length;
     }
 
     /** Begins with the subscribers of the channel itself. Those of the patterns follow. */
@@ -289,16 +341,16 @@ final class Feed {
 
     /** Runs the next task, or begins the next event. Returns false if there is neither. */
     private boolean takeNext(Deliveries out, long revision) {
-        endMessage();
+        endEvent();
         Event event = events.peek();
         Task task = tasks.peek();
         if (task != null && task.revision <= (event == null ? revision : event.revision - 1)) {
             tasks.remove().work.accept(out);
         } else if (event != null) {
-            eventBytes -= events.remove().bytes;
+            current = events.remove();
+            eventBytes -= event.bytes;
             messages = event.messages.get().iterator();
         } else {
-            messages = Collections.emptyIterator();
             return false;
         }
         return true;

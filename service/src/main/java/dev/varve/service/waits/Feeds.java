@@ -11,6 +11,8 @@ import dev.varve.service.waits.Topics.Topic;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteVisitor;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.MemoryRefusedException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -28,7 +30,7 @@ import org.slf4j.LoggerFactory;
  * Shares the follower's thread and the event loops between the {@linkplain Feed feeds}. The log is read once for all of
  * them. Each feed with work then gets one turn in each round. A feed that falls behind reads the log by itself until it
  * has caught up, so it loses nothing, and delays no other feed. With shards it reads only those in which it has missed
- * an event.
+ * an event. A feed also falls behind if the node has no {@linkplain EventMemory memory} for one of its events.
  *
  * <p>Belongs to the follower's thread, except for {@link #receivers}.
  */
@@ -38,9 +40,6 @@ final class Feeds implements Audience {
 
     /** The connections of a server without users share so many feeds, so that a message is matched only so often. */
     static final int CONNECTION_FEEDS = 16;
-
-    /** A feed that has so many bytes of events takes no further write. */
-    private static final int EVENT_BYTES_MAX = 1 << 20;
 
     private static final int TURN_BYTES = 256 << 10;
     private static final int TURN_RECORDS = 1024;
@@ -62,6 +61,9 @@ final class Feeds implements Audience {
         /** The follower's position when the feed last took an event from it. */
         long offered = -1;
 
+        /** The number of events that it took at that position. */
+        int offeredEvents;
+
         /** The logs in which it is behind; null if it keeps up. */
         @Nullable
         ShardFeeds readers;
@@ -74,11 +76,34 @@ final class Feeds implements Audience {
         /** Whether its last turn has delivered all events. */
         boolean drained;
 
-        /** Its part of {@link Feeds#rereading}. */
-        long readBytes;
+        /** The reader whose next record was refused its memory; or null. */
+        @Nullable
+        ShardFeed refused;
+
+        /** Waits for that memory, and then holds it until the record is read. */
+        @Nullable
+        Account awaited;
+
+        void endWait() {
+            if (awaited != null) {
+                awaited.close();
+            }
+            awaited = null;
+            refused = null;
+        }
+    }
+
+    /** Leaves a reader before the record that is being visited. */
+    private static final class NoMemory extends RuntimeException {
+        private static final long serialVersionUID = 1L;
+
+        NoMemory() {
+            super("there is no memory for an event", null, false, false);
+        }
     }
 
     private final Topics topics;
+    private final EventMemory memory;
     private final int databases;
     private final LogFollower follower;
     private final BiConsumer<Feed, String> lost;
@@ -89,16 +114,15 @@ final class Feeds implements Audience {
     /** The deliveries that the threads of the subscribers have not made yet. */
     private final FairBudget underWay = new FairBudget(1 << 20, 1 << 20);
 
-    /** The records and events of the feeds that read the log by themselves. */
-    private final FairBudget rereading = new FairBudget(8 << 20, 8 << 20);
-
     /** @param lost disconnects the subscribers of a feed that has missed messages, with a reason */
-    Feeds(Topics topics, int databases, LogFollower follower, BiConsumer<Feed, String> lost) {
+    Feeds(Topics topics, EventMemory memory, int databases, LogFollower follower, BiConsumer<Feed, String> lost) {
         this.topics = topics;
+        this.memory = memory;
         this.databases = databases;
         this.follower = follower;
         this.lost = lost;
-        this.router = new EventRouter(topics, databases, all.values(), () -> follower.position() + 1, this::offer);
+        this.router =
+                new EventRouter(topics, memory, databases, all.values(), () -> follower.position() + 1, this::offer);
     }
 
     /** Takes the writes that the follower reads. */
@@ -106,12 +130,17 @@ final class Feeds implements Audience {
         return router;
     }
 
+    /** The router has seen a whole record. */
+    void recordEnded() {
+        memory.endRecord();
+    }
+
     /** Returns the feed for a user's subscriptions. A new one gets events once it is {@linkplain #update updated}. */
     Feed of(String user, Tenant tenant) {
         long connection = tenant.connection() == 0 ? 0 : 1 + Math.floorMod(tenant.connection(), CONNECTION_FEEDS);
         Tenant owner = new Tenant(user, connection);
         Feed feed = all.get(owner);
-        return feed == null ? new Feed(owner, topics) : feed;
+        return feed == null ? new Feed(owner, topics, memory) : feed;
     }
 
     /** Called after the subscriptions of a feed have changed. */
@@ -146,22 +175,27 @@ final class Feeds implements Audience {
         return working.computeIfAbsent(feed, absent -> new Progress());
     }
 
-    private void offer(Feed feed, Event event) {
+    /** A feed takes all its events of a record, or none. */
+    private void offer(Feed feed, @Nullable Event event) {
         Progress progress = progress(feed);
+        int taken = progress.offered == follower.position() ? progress.offeredEvents : 0;
         ShardFeeds readers = progress.readers;
         ShardFeed source = follower.visited();
         if (readers != null && !readers.overlapping(source.keys()).isEmpty()) {
             readers.addAt(source); // After a merge it may have more keys than the readers.
             return;
-        } else if (feed.eventBytes() <= EVENT_BYTES_MAX || progress.offered == follower.position()) {
+        } else if (event != null && (taken > 0 || feed.eventBytes() <= memory.feedBytesMax())) {
             progress.offered = follower.position();
-            feed.add(readers == null ? event : new Event(progress.position + 1, event.bytes(), event.messages()));
+            progress.offeredEvents = taken + 1;
+            feed.add(readers == null ? event : event.at(progress.position + 1));
             return;
         } else if (readers == null) {
             readers = follower.feeds().sibling(feed.tenant);
             progress.readers = readers;
             progress.position = follower.position();
         }
+        feed.dropLast(taken);
+        progress.offered = -1;
         readers.addAt(source);
     }
 
@@ -174,6 +208,7 @@ final class Feeds implements Audience {
 
     /** Gives each feed with work one turn. */
     void serve() {
+        memory.endRecord(); // The follower's last record may have failed.
         boolean again = false;
         for (Feed feed : List.copyOf(working.keySet())) {
             Progress progress = progress(feed);
@@ -183,6 +218,8 @@ final class Feeds implements Audience {
                 hadTurn = (ready || progress.grantedBytes > 0) && takeTurn(feed, progress); // Returns an unused grant.
             } catch (StoreException | ServiceException e) {
                 lost.accept(feed, "it is behind, and cannot read the log: " + e.getMessage());
+            } catch (MemoryRefusedException e) {
+                lost.accept(feed, "the messages of one write need " + e.neededBytes() + " bytes of memory (--memory)");
             } catch (RuntimeException | Error e) { // Such as a lack of memory. The other feeds must be served.
                 logger.error("Unexpected error while serving subscribers", e);
                 lost.accept(feed, "its messages were lost after an unexpected error");
@@ -191,7 +228,6 @@ final class Feeds implements Audience {
                 again |= hadTurn;
             } else {
                 underWay.release(feed.tenant, progress.grantedBytes);
-                rereading.release(feed.tenant, progress.readBytes);
                 working.remove(feed);
             }
         }
@@ -244,24 +280,24 @@ final class Feeds implements Audience {
         if (readers == null || (feed.hasMessages() && !progress.drained)) {
             return true;
         }
-        rereading.release(feed.tenant, progress.readBytes);
-        progress.readBytes = 0;
-        readers.all().forEach(ShardFeed::refresh);
-        int ahead = readers.all().stream().mapToInt(ShardFeed::bytesAhead).max().orElse(0);
-        long bytes = Math.clamp(ahead, EVENT_BYTES_MAX, rereading.capacity());
-        if (!rereading.tryTake(feed.tenant, bytes)) {
-            return false;
+        if (progress.awaited != null && progress.awaited.heldBytes() == 0) { // Its own events may hold that memory.
+            return feed.hasMessages() || feed.mayRunTask(progress.position);
         }
-        progress.readBytes = bytes;
+        readers.all().forEach(ShardFeed::refresh);
         progress.drained = false;
         if (progress.goal < 0) {
             progress.goal = follower.position();
             follower.feeds().all().forEach(each -> progress.goals.put(each.keys(), each.position()));
         }
-        long before = feed.eventBytes();
+        long eventBytesMax = feed.eventBytes() + memory.feedBytesMax();
         int records = 0;
         for (ShardFeed reader : readers.all()) {
-            records += read(feed, progress, reader, before + EVENT_BYTES_MAX, bytes);
+            if (progress.refused == null || progress.refused.equals(reader)) {
+                records += read(feed, progress, reader, eventBytesMax);
+            }
+        }
+        if (progress.refused != null && !readers.all().contains(progress.refused)) {
+            progress.endWait();
         }
         readers.pause();
         readers.fetch(reader -> !reader.hasPage());
@@ -276,23 +312,36 @@ final class Feeds implements Audience {
     }
 
     /** Reads records of one log, and closes the reader when it has reached the follower. Returns their number. */
-    private int read(Feed feed, Progress progress, ShardFeed reader, long eventBytesMax, long recordBytesMax) {
+    private int read(Feed feed, Progress progress, ShardFeed reader, long eventBytesMax) {
         List<ShardFeed> leading = follower.feeds().overlapping(reader.keys());
         List<Event> events = new ArrayList<>();
-        WriteVisitor own = new EventRouter(
-                topics, databases, List.of(feed), () -> progress.position + 1, (same, event) -> events.add(event));
+        BiConsumer<Feed, @Nullable Event> sink = (_, event) -> {
+            if (event == null) {
+                throw new NoMemory();
+            }
+            events.add(event);
+        };
+        WriteVisitor own = new EventRouter(topics, memory, databases, List.of(feed), () -> progress.position + 1, sink);
         int records = 0;
         while (leading.stream().anyMatch(other -> other.comparePlace(reader) > 0)) {
-            boolean isFull = records >= TURN_RECORDS
-                    || feed.eventBytes() >= eventBytesMax
-                    || (records > 0 && reader.bytesAhead() > recordBytesMax);
-            if (isFull || !reader.next(own)) {
+            try {
+                memory.use(progress.awaited);
+                if (records >= TURN_RECORDS || feed.eventBytes() >= eventBytesMax || !reader.next(own)) {
+                    return records;
+                }
+                records++;
+                progress.endWait();
+                // A page lacks the records without events, so the reader may have passed the follower.
+                if (leading.stream().anyMatch(other -> other.comparePlace(reader) >= 0)) {
+                    events.forEach(feed::add);
+                }
+            } catch (NoMemory e) {
+                progress.endWait();
+                progress.awaited = memory.await(() -> follower.execute(() -> {}));
+                progress.refused = reader;
                 return records;
-            }
-            records++;
-            // A page lacks the records without events, so the reader may have passed the follower.
-            if (leading.stream().anyMatch(other -> other.comparePlace(reader) >= 0)) {
-                events.forEach(feed::add);
+            } finally {
+                memory.endRecord();
             }
             events.clear();
         }
@@ -310,14 +359,17 @@ final class Feeds implements Audience {
         if (progress.readers != null) {
             progress.readers.close();
         }
+        progress.endWait();
         progress.readers = null;
         progress.position = -1;
         progress.goal = -1;
         progress.goals.clear();
     }
 
-    /** Closes the readers. The follower's thread must have ended. */
+    /** Closes the readers, and frees the events. The follower's thread must have ended. */
     void close() {
+        memory.endRecord();
+        working.keySet().forEach(Feed::dropMessages);
         working.values().forEach(Feeds::keepUp);
     }
 

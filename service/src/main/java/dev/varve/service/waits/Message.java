@@ -4,6 +4,7 @@ import dev.varve.commands.users.ChannelRights;
 import dev.varve.commands.users.Right;
 import dev.varve.service.Caller;
 import dev.varve.service.Permission;
+import dev.varve.service.waits.EventMemory.Charge;
 import org.jspecify.annotations.Nullable;
 
 /** A message for subscribers, who share it. Nobody may modify the arrays. */
@@ -19,29 +20,39 @@ public final class Message {
     private final boolean forAll;
     private final boolean basic;
 
+    /** Null if the memory of the message is not charged. */
+    private final @Nullable Charge charge;
+
     private Message(
-            byte[] channel, byte[] payload, boolean sharded, byte @Nullable [] key, boolean forAll, boolean basic) {
+            byte[] channel,
+            byte[] payload,
+            boolean sharded,
+            byte @Nullable [] key,
+            boolean forAll,
+            boolean basic,
+            @Nullable Charge charge) {
         this.channel = channel;
         this.payload = payload;
         this.sharded = sharded;
         this.key = key;
         this.forAll = forAll;
         this.basic = basic;
+        this.charge = charge;
     }
 
     /** A message from a client. An older leader takes messages on Sentinel's channels, which are for nobody. */
-    static Message published(byte[] channel, byte[] payload, boolean sharded) {
-        return new Message(channel, payload, sharded, null, false, false);
+    static Message published(byte[] channel, byte[] payload, boolean sharded, @Nullable Charge charge) {
+        return new Message(channel, payload, sharded, null, false, false, charge);
     }
 
     /** A keyspace notification, for users who may read its key. */
     static Message notification(byte[] channel, byte[] payload, byte[] key, boolean basic) {
-        return new Message(channel, payload, false, key, false, basic);
+        return new Message(channel, payload, false, key, false, basic, null);
     }
 
     /** A message from this node, for all valid users. */
     static Message announcement(byte[] channel, byte[] payload) {
-        return new Message(channel, payload, false, null, true, false);
+        return new Message(channel, payload, false, null, true, false, null);
     }
 
     public byte[] channel() {
@@ -54,6 +65,27 @@ public final class Message {
 
     public boolean isSharded() {
         return sharded;
+    }
+
+    /**
+     * Keeps the memory of the message charged until {@link #release}. A subscriber that keeps the payload calls it
+     * while it {@linkplain Subscriber#receive receives} the message.
+     *
+     * @return the size of the charge; 0 for a small message
+     */
+    public long retain() {
+        if (charge == null) {
+            return 0;
+        }
+        charge.retain();
+        return charge.bytes();
+    }
+
+    /** Ends one {@link #retain}, on any thread. */
+    public void release() {
+        if (charge != null) {
+            charge.release();
+        }
     }
 
     /** Returns whether this is a notification that no setting has asked for. Only few patterns get it. */

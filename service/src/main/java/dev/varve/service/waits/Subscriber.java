@@ -13,7 +13,8 @@ public interface Subscriber {
     boolean hasRoom();
 
     /**
-     * Takes a message, and sends it if it {@linkplain Message#isFor is for} the client's user.
+     * Takes a message, and sends it if it {@linkplain Message#isFor is for} the client's user. It must
+     * {@linkplain Message#retain retain} a message whose payload it keeps.
      *
      * @param pattern the pattern that has matched; null for a subscription of the channel itself
      */

@@ -22,10 +22,15 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.WriteBatch;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
+import dev.varve.testkit.Eventually;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -49,6 +54,11 @@ import org.junit.jupiter.api.io.TempDir;
 class WaitsTest {
 
     private static final Executor DIRECT = Runnable::run;
+
+    private static final int MIB = 1 << 20;
+
+    /** Requests have 8 MiB. */
+    private final Allocator allocator = new Allocator(24 * MIB, 0, Runnable::run);
 
     private final AtomicLong skippedNanos = new AtomicLong();
     private final WaitingMemory memory = new WaitingMemory(new FairBudget(4 << 20, 0));
@@ -139,7 +149,7 @@ class WaitsTest {
                     }
                 });
         AuditLog audit = new AuditLog(() -> "a", InstantSource.system());
-        ShardLogs logs = new ShardLogs(node, new ReadPool(DIRECT, 1));
+        ShardLogs logs = new ShardLogs(node, new ReadPool(DIRECT, 1), allocator);
         waiters = new Waiters(logs, new LocalKeys(node, logs.pool(), audit), memory);
         channels = new Channels(logs, memory, 16);
     }
@@ -149,6 +159,8 @@ class WaitsTest {
         waiters.close();
         channels.close();
         present.close();
+        assertThat(allocator.usedBytes(Purpose.REQUEST)).isZero();
+        assertThat(allocator.waiting()).isZero();
     }
 
     private Client subscriber() throws InterruptedException {
@@ -210,11 +222,11 @@ class WaitsTest {
         assertThat(patterns(first, "ann", 0, 8)).isEqualTo("done");
         assertThat(patterns(second, "ann", 8, 9)).isEqualTo("TOO_LARGE");
         assertThat(patterns(other, "bob", 10, 14)).isEqualTo("done");
-        assertThat(patterns(other, "bob", 14, 15)).isEqualTo("TOO_LARGE");
+        assertThat(patterns(other, "bob", 14, 15)).isEqualTo("OVERLOADED");
         assertThat(patterns(second, "ann", 0, 8)).as("they count once").isEqualTo("done");
 
         first.close();
-        assertThat(patterns(other, "bob", 14, 15)).isEqualTo("TOO_LARGE");
+        assertThat(patterns(other, "bob", 14, 15)).isEqualTo("OVERLOADED");
         second.close();
         assertThat(patterns(other, "bob", 14, 18)).isEqualTo("done");
     }
@@ -296,6 +308,106 @@ class WaitsTest {
 
         full.hasRoom = true;
         assertThat(full.events.take()).isEqualTo("hello");
+    }
+
+    /** Returns an account that leaves so many bytes for messages. */
+    private Account leaving(long bytes) {
+        Account requests = allocator.open(Purpose.REQUEST);
+        requests.charge(allocator.sureBytes(Purpose.REQUEST) - bytes);
+        return requests;
+    }
+
+    @Test
+    void aLargeMessageIsChargedOnceUntilItsLastSubscriberHasIt() throws InterruptedException {
+        BlockingQueue<Runnable> stalled = new LinkedBlockingQueue<>();
+        Client full = subscriber(1, SubscriptionKind.CHANNEL, "news");
+        Client busy = subscriber(2, SubscriptionKind.CHANNEL, "news");
+        full.hasRoom = false;
+        busy.thread = stalled::add;
+
+        publish("news", "x".repeat(MIB));
+        Runnable delivery = stalled.take();
+        assertThat(allocator.usedBytes(Purpose.REQUEST)).isBetween(2L * MIB, 2L * MIB + 1000);
+        delivery.run();
+        assertThat(allocator.usedBytes(Purpose.REQUEST)).isGreaterThan(2 * MIB);
+
+        full.hasRoom = true;
+        assertThat(full.events.take()).hasSize(MIB);
+        Eventually.until("the memory is free", () -> allocator.usedBytes(Purpose.REQUEST) == 0);
+    }
+
+    @Test
+    void largeMessagesWaitInTheLogWhileTheNodeIsFull() throws InterruptedException {
+        List<Client> clients = new ArrayList<>();
+        for (int i = 0; i < 8; i++) {
+            clients.add(subscriber(i + 1, SubscriptionKind.CHANNEL, "large" + i));
+            clients.getLast().hasRoom = false;
+        }
+        Client other = subscriber(9, SubscriptionKind.CHANNEL, "news");
+
+        for (int i = 0; i < 16; i++) {
+            publish("large" + i % 8, i / 8 + "x".repeat(MIB));
+        }
+        publish("news", "hello");
+
+        assertThat(other.events.take()).isEqualTo("hello");
+        assertThat(allocator.usedBytes(Purpose.REQUEST)).isBetween(6L * MIB, 8L * MIB);
+        clients.forEach(client -> client.hasRoom = true);
+        for (Client client : clients) {
+            assertThat(client.events.take().charAt(0)).isEqualTo('0');
+            assertThat(client.events.take().charAt(0)).isEqualTo('1');
+        }
+    }
+
+    @Test
+    void theMessagesOfOneWriteAreChargedByTheirSumAndNoneComesTwice() throws InterruptedException {
+        Client client = subscriber();
+        WriteBatch batch = new WriteBatch();
+        String padding = "x".repeat(10_000);
+        for (int i = 0; i < 40; i++) {
+            CollectionChanges.of(batch).publish(Names.bytes("news"), Names.bytes(i + padding), false);
+        }
+
+        try (Account _ = leaving(50_000)) {
+            present.replica().store().write(batch, Durability.ACCEPTED);
+            Eventually.until("it waits or sends", () -> allocator.waiting() > 0 || !client.events.isEmpty());
+            assertThat(client.events.size()).isZero();
+        }
+        publish("news", "last");
+
+        for (int i = 0; i < 40; i++) {
+            assertThat(client.events.take().replace(padding, "")).isEqualTo("" + i);
+        }
+        assertThat(client.events.take()).isEqualTo("last");
+    }
+
+    @Test
+    void aSubscriberThatLeavesEndsItsWaitForMemory() throws InterruptedException {
+        Client client = new Client();
+        Channels.Subscriptions own = channels.open(client);
+        own.add(User.ANONYMOUS, Tenant.connection(1), SubscriptionKind.CHANNEL, List.of(Names.bytes("a")), 1, client);
+        assertThat(client.events.take()).isEqualTo("done");
+
+        try (Account _ = leaving(0)) {
+            publish("a", "x".repeat(MIB));
+            Eventually.until("the feed waits", () -> allocator.waiting() == 1);
+            own.close();
+            Eventually.until("the wait has ended", () -> allocator.waiting() == 0);
+        }
+    }
+
+    @Test
+    void manyFeedsWithSmallMessagesShareOneLimit() {
+        EventMemory events = new EventMemory(allocator);
+        long bytes = 0;
+        for (int i = 0; i < 100; i++) {
+            Feed feed = new Feed(Tenant.user("u" + i), new Topics(_ -> null), events);
+            while (feed.eventBytes() <= events.feedBytesMax()) {
+                feed.add(new Feed.Event(1, 1000, null, List::of));
+            }
+            bytes += feed.eventBytes();
+        }
+        assertThat(bytes).isLessThan(6 * MIB);
     }
 
     @Test

@@ -145,6 +145,11 @@ public final class Allocator {
         return waiting.size();
     }
 
+    /** Returns whether an account of a purpose waits. */
+    public synchronized boolean isWanted(Purpose purpose) {
+        return waiting.stream().anyMatch(account -> account.purpose == purpose);
+    }
+
     /** Leaves room for a replica of a shard, until {@link #removeReplica}. */
     public synchronized void addReplica() {
         shardReplicas++;
