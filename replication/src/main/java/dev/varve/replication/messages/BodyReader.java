@@ -19,6 +19,11 @@ public final class BodyReader {
         this.in = ByteBuffer.wrap(body).order(ByteOrder.LITTLE_ENDIAN);
     }
 
+    /** Reads the remaining bytes of a buffer, and leaves its position as it is. */
+    public BodyReader(ByteBuffer body) {
+        this.in = body.slice().order(ByteOrder.LITTLE_ENDIAN);
+    }
+
     public int u8() {
         try {
             return Byte.toUnsignedInt(in.get());

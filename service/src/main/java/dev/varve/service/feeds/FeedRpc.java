@@ -8,9 +8,12 @@ import dev.varve.replication.node.ShardReplica;
 import dev.varve.replication.rpc.Codec;
 import dev.varve.replication.rpc.Peers;
 import dev.varve.replication.rpc.Rpc;
+import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiFunction;
+import java.util.function.Function;
 
 /**
  * A message that any replica of a shard answers for a reader of its log: {@code docs/formats/raft-messages.md}. The
@@ -18,7 +21,7 @@ import java.util.function.BiFunction;
  */
 public record FeedRpc<Q, A>(Rpc<Q, Answer<A>> rpc) {
 
-    /** The longest that a replica waits for anything before it answers. */
+    /** The longest that a replica waits before it answers, except for the memory of a large page. */
     public static final long WAIT_MILLIS_MAX = 1000;
 
     /** The time that one replica gets, with a further millisecond for each {@link #BYTES_PER_MILLI}. */
@@ -34,27 +37,53 @@ public record FeedRpc<Q, A>(Rpc<Q, Answer<A>> rpc) {
 
     /** Declares a message. It is not {@link Rpc#repeatable}, since each wait of an idle feed would then get a probe. */
     public static <Q, A> FeedRpc<Q, A> of(int number, Codec<Q> request, Codec<A> value) {
+        return of(
+                number,
+                request,
+                given -> List.of(ByteBuffer.wrap(value.encoder().apply(given))),
+                in -> value.decoder().apply(in.longBytes()));
+    }
+
+    /** Declares a message whose answer may be large. The sender copies its pieces once, and the receiver not at all. */
+    static <Q> FeedRpc<Q, List<ByteBuffer>> ofPieces(int number, Codec<Q> request) {
+        return of(number, request, pieces -> pieces, in -> List.of(in.longSlice()));
+    }
+
+    private static <Q, A> FeedRpc<Q, A> of(
+            int number, Codec<Q> request, Function<A, List<ByteBuffer>> writer, Function<BodyReader, A> reader) {
         Codec<Answer<A>> answer = new Codec<>(
-                given -> encode(ANSWERED, given.usersRevision, value.encoder().apply(given.value)),
-                body -> decode(new BodyReader(body), value),
+                given -> encode(ANSWERED, given.usersRevision, writer.apply(given.value)),
+                body -> decode(new BodyReader(body), reader),
                 failure -> encode(Refusal.of(failure)));
         return new FeedRpc<>(Rpc.of(number, request, answer).retryingIf(_ -> true));
     }
 
     private static byte[] encode(Refusal refusal) {
-        return refusal.isCompacted
-                ? encode(COMPACTED, refusal.oldest, new byte[0])
-                : encode(UNAVAILABLE, 0, new byte[0]);
+        return refusal.isCompacted ? encode(COMPACTED, refusal.oldest, List.of()) : encode(UNAVAILABLE, 0, List.of());
     }
 
-    private static byte[] encode(int status, long revision, byte[] value) {
-        BodyWriter out = new BodyWriter(1 + Long.BYTES + Integer.BYTES + value.length);
-        return out.u8(status).i64(revision).longBytes(value).bytes();
+    private static byte[] encode(int status, long revision, List<ByteBuffer> value) {
+        BodyWriter head = new BodyWriter(1 + Long.BYTES + Integer.BYTES);
+        return join(head.u8(status).i64(revision).i32(sizeOf(value)).bytes(), value);
     }
 
-    private static <A> Answer<A> decode(BodyReader in, Codec<A> value) {
+    static int sizeOf(List<ByteBuffer> pieces) {
+        int bytes = 0;
+        for (int i = 0; i < pieces.size(); i++) {
+            bytes = Math.addExact(bytes, pieces.get(i).remaining());
+        }
+        return bytes;
+    }
+
+    static byte[] join(byte[] head, List<ByteBuffer> pieces) {
+        ByteBuffer all = ByteBuffer.allocate(head.length + sizeOf(pieces)).put(head);
+        pieces.forEach(piece -> all.put(piece.duplicate()));
+        return all.array();
+    }
+
+    private static <A> Answer<A> decode(BodyReader in, Function<BodyReader, A> reader) {
         return switch (in.u8()) {
-            case ANSWERED -> new Answer<>(in.i64(), value.decoder().apply(in.longBytes()));
+            case ANSWERED -> new Answer<>(in.i64(), reader.apply(in));
             case COMPACTED -> throw new Refusal(in.i64(), true);
             default -> throw new Refusal();
         };
@@ -71,6 +100,11 @@ public record FeedRpc<Q, A>(Rpc<Q, Answer<A>> rpc) {
         });
     }
 
+    /** Returns the time that one replica gets for a request or an answer of this size. */
+    static long millisEach(int bytes) {
+        return TIMEOUT_MILLIS + bytes / BYTES_PER_MILLI;
+    }
+
     /**
      * Asks the replicas of a shard in turn: this node's, the one that has answered last, the others. For tasks.
      *
@@ -80,9 +114,8 @@ public record FeedRpc<Q, A>(Rpc<Q, Answer<A>> rpc) {
     public A ask(ShardLogs logs, int shard, Q request, int bytes) {
         Peers peers = logs.peers();
         ShardRevisions known = logs.revisions(shard);
-        long millisEach = TIMEOUT_MILLIS + bytes / BYTES_PER_MILLI;
         Peers.Answers<Answer<A>> round =
-                peers.inTurn(shard, known.lastNode, rpc, request, peers.in(Integer.MAX_VALUE), millisEach);
+                peers.inTurn(shard, known.lastNode, rpc, request, peers.in(Integer.MAX_VALUE), millisEach(bytes));
         Map.Entry<String, Answer<A>> given = round.values().firstEntry();
         if (given == null) {
             throw Refusal.ofAll(round.failures(), peers.node());

@@ -1,13 +1,14 @@
 package dev.varve.service.feeds;
 
 import dev.varve.commands.shards.Descriptor;
-import dev.varve.commands.sharing.FairBudget;
-import dev.varve.commands.sharing.Tenant;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.WriteVisitor;
-import java.util.function.Consumer;
+import dev.varve.storage.memory.LazyBytes;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -21,8 +22,8 @@ final class LogPage implements LogReader {
     /** A page ends after this time, so that readers of rare changes share the threads fairly. */
     private static final long READ_NANOS_MAX = 20_000_000;
 
-    /** A larger record needs reserved memory. So it can only be the first one of a page. */
-    private static final int FREE_BYTES = 1 << 20;
+    /** Larger changes of a record become pieces of the page without a copy. */
+    private static final int COPIED_BYTES_MAX = 64 << 10;
 
     private static final int RECORD_BYTES = 40;
     private static final byte[] NOTHING = {};
@@ -47,39 +48,34 @@ final class LogPage implements LogReader {
     private @Nullable Lineage moved;
     private boolean over;
 
-    LogPage(byte[] bytes) {
+    /** The changes of the present record, until a visitor has seen all of them. */
+    private @Nullable ByteBuffer unshown;
+
+    /** A value in a page. */
+    private record Value(ByteBuffer bytes) implements LazyBytes {
+
+        @Override
+        public int length() {
+            return bytes.remaining();
+        }
+
+        @Override
+        public byte[] get() {
+            byte[] copy = new byte[length()];
+            bytes.get(0, copy);
+            return copy;
+        }
+    }
+
+    /** @param pieces only a page from this node has more than one */
+    LogPage(List<ByteBuffer> pieces) {
+        ByteBuffer bytes = pieces.size() == 1 ? pieces.getFirst() : ByteBuffer.wrap(FeedRpc.join(NOTHING, pieces));
         this.in = new BodyReader(bytes);
     }
 
-    /**
-     * Passes the next page of a log on. May wait for the disk.
-     *
-     * @return false, with nothing read, if the tenant lacks the memory for the first record
-     */
-    static boolean send(
-            ShardLogs logs, Tenant tenant, LocalLog log, Interest interest, int bytesMax, Consumer<byte[]> out) {
-        FairBudget memory = logs.largeRecords;
-        long taken = Math.min(largeBytesAhead(log), memory.capacity());
-        if (taken > 0 && !memory.tryTake(tenant, taken)) {
-            return false;
-        }
-        try {
-            out.accept(encode(log, interest, bytesMax, logs::nanos));
-            return true;
-        } finally {
-            if (taken > 0) {
-                memory.release(tenant, taken);
-            }
-        }
-    }
-
-    /** Returns the size of the next record if it needs reserved memory, and otherwise 0. */
-    private static int largeBytesAhead(LocalLog log) {
-        int bytes = log.hasMore() ? log.bytesAhead() : 0;
-        return bytes > FREE_BYTES ? bytes : 0;
-    }
-
-    static byte[] encode(LocalLog log, Interest interest, int bytesMax, LongSupplier ticker) {
+    /** Returns the next page of a log. It loads no value that does not fit. May wait for the disk. */
+    static List<ByteBuffer> encode(LocalLog log, Interest interest, int bytesMax, LongSupplier ticker) {
+        List<ByteBuffer> pieces = new ArrayList<>();
         BodyWriter out = new BodyWriter(256);
         Encoder encoder = new Encoder(interest);
         long begin = ticker.getAsLong();
@@ -92,20 +88,28 @@ final class LogPage implements LogReader {
             position = log.position();
             part = log.part();
             settled = log.settled();
-            boolean ends = !first && (ticker.getAsLong() - begin > READ_NANOS_MAX || largeBytesAhead(log) > 0);
-            if (ends || !log.next(encoder)) {
+            encoder.beginRecord(bytesMax - bytes - RECORD_BYTES);
+            if ((!first && ticker.getAsLong() - begin > READ_NANOS_MAX) || !log.next(encoder)) {
                 break;
             }
-            byte[] changes = encoder.take();
-            if (changes.length == 0 && (part == 0 || log.part() != 0)) { // A reader needs the end of a large write.
+            int length = encoder.sizeBytes;
+            if (length == 0 && (part == 0 || log.part() != 0)) { // A reader needs the end of a large write.
                 continue;
-            } else if (bytes + RECORD_BYTES + changes.length > bytesMax) {
-                neededBytes = RECORD_BYTES + changes.length;
+            } else if (bytes + RECORD_BYTES + length > bytesMax) {
+                neededBytes = RECORD_BYTES + length;
                 break;
             }
-            bytes += RECORD_BYTES + changes.length;
+            bytes += RECORD_BYTES + length;
             out.u8(1).i64(log.position()).i64(log.part()).i64(log.settled());
-            out.i64(log.commitRevision()).longBytes(changes);
+            out.i64(log.commitRevision());
+            BodyWriter changes = encoder.out;
+            if (changes != null && length > COPIED_BYTES_MAX) {
+                pieces.addAll(out.i32(length).pieces());
+                pieces.addAll(changes.pieces());
+                out = new BodyWriter(256);
+            } else {
+                out.longBytes(changes == null ? NOTHING : changes.bytes());
+            }
         }
         Lineage moved = neededBytes == 0 ? log.moved() : null;
         out.u8(0).i64(position).i64(part).i64(settled);
@@ -113,15 +117,26 @@ final class LogPage implements LogReader {
         if (moved != null) {
             moved.write(out);
         }
-        return out.bytes();
+        pieces.addAll(out.pieces());
+        return pieces;
     }
 
-    /** The end of the page counts as a record without changes. */
+    /** The end of the page counts as a record without changes. If the visitor throws, its record comes again. */
     @Override
     public boolean next(WriteVisitor visitor) {
         if (over) {
             return false;
+        } else if (unshown == null) {
+            readRecord();
         }
+        if (unshown != null) {
+            show(unshown, visitor);
+            unshown = null;
+        }
+        return true;
+    }
+
+    private void readRecord() {
         over = in.u8() == 0;
         position = in.i64();
         part = in.i64();
@@ -132,22 +147,21 @@ final class LogPage implements LogReader {
             moved = in.u8() == 0 ? null : Lineage.read(in);
         } else {
             commitRevision = in.i64();
-            show(in.longBytes(), visitor);
+            unshown = in.longSlice();
         }
-        return true;
     }
 
-    private static void show(byte[] encoded, WriteVisitor visitor) {
+    private static void show(ByteBuffer encoded, WriteVisitor visitor) {
         BodyReader changes = new BodyReader(encoded);
         for (int kind = changes.u8Or(END); kind != END; kind = changes.u8Or(END)) {
             byte[] key = changes.longBytes();
-            byte[] value = changes.longBytes();
+            Value value = new Value(changes.longSlice());
             switch (kind) {
-                case PUT, HEAD -> visitor.put(key, kind == HEAD, () -> value);
+                case PUT, HEAD -> visitor.put(key, kind == HEAD, value);
                 case DELETE, EXPIRE -> visitor.delete(key, kind == EXPIRE);
-                case DELETE_RANGE -> visitor.deleteRange(range(key, value));
-                case MESSAGE, SHARD_MESSAGE -> visitor.message(key, kind == SHARD_MESSAGE, () -> value);
-                case EVENT -> visitor.event(key, () -> value);
+                case DELETE_RANGE -> visitor.deleteRange(range(key, value.get()));
+                case MESSAGE, SHARD_MESSAGE -> visitor.message(key, kind == SHARD_MESSAGE, value);
+                case EVENT -> visitor.event(key, value);
                 default -> throw new IllegalArgumentException("a page of a log has a change of the kind " + kind);
             }
         }
@@ -159,7 +173,11 @@ final class LogPage implements LogReader {
 
     /** Writes a range that is not empty. */
     static void write(BodyWriter out, KeyRange range) {
-        out.longBytes(Descriptor.start(range)).longBytes(range.end() == null ? NOTHING : range.end());
+        out.longBytes(Descriptor.start(range)).longBytes(endOf(range));
+    }
+
+    private static byte[] endOf(KeyRange range) {
+        return range.end() == null ? NOTHING : range.end();
     }
 
     static KeyRange readRange(BodyReader in) {
@@ -205,41 +223,48 @@ final class LogPage implements LogReader {
         return moved;
     }
 
-    /** Encodes the changes of one record that are of interest. */
+    /** Encodes the changes of one record that are of interest. Beyond its room, it only adds up their size. */
     private static final class Encoder implements WriteVisitor {
+
+        private static final int CHANGE_BYTES = 1 + 2 * Integer.BYTES;
+        private static final Supplier<byte[]> NO_VALUE = () -> NOTHING;
 
         private final Interest interest;
         private final boolean wantsMessages;
         private @Nullable BodyWriter out;
+        private long roomBytes;
+        private int sizeBytes;
 
         Encoder(Interest interest) {
             this.interest = interest;
             this.wantsMessages = interest.kind() == Interest.Kind.MESSAGES;
         }
 
-        private BodyWriter begin(int kind) {
-            out = out == null ? new BodyWriter(256) : out;
-            return out.u8(kind);
+        void beginRecord(long room) {
+            out = null;
+            roomBytes = room;
+            sizeBytes = 0;
         }
 
-        byte[] take() {
-            byte[] taken = out == null ? NOTHING : out.bytes();
-            out = null;
-            return taken;
+        private void add(int kind, byte[] key, Supplier<byte[]> value) {
+            sizeBytes += CHANGE_BYTES + key.length + LazyBytes.lengthOf(value);
+            if (sizeBytes <= roomBytes) {
+                out = out == null ? new BodyWriter(256) : out;
+                out.u8(kind).longBytes(key).longBytes(value.get());
+            }
         }
 
         @Override
         public void put(byte[] key, boolean isHead, Supplier<byte[]> value) {
             if (!wantsMessages && interest.has(key)) {
-                byte[] sent = interest.kind() == Interest.Kind.CHANGES ? value.get() : NOTHING;
-                begin(isHead ? HEAD : PUT).longBytes(key).longBytes(sent);
+                add(isHead ? HEAD : PUT, key, interest.kind() == Interest.Kind.CHANGES ? value : NO_VALUE);
             }
         }
 
         @Override
         public void delete(byte[] key, boolean expired) {
             if (interest.has(key)) {
-                begin(expired ? EXPIRE : DELETE).longBytes(key).longBytes(NOTHING);
+                add(expired ? EXPIRE : DELETE, key, NO_VALUE);
             }
         }
 
@@ -253,21 +278,21 @@ final class LogPage implements LogReader {
         @Override
         public void event(byte[] key, Supplier<byte[]> event) {
             if (wantsMessages && interest.has(key)) {
-                begin(EVENT).longBytes(key).longBytes(event.get());
+                add(EVENT, key, event);
             }
         }
 
         @Override
         public void deleteRange(KeyRange range) {
             if (!wantsMessages) {
-                write(begin(DELETE_RANGE), range);
+                add(DELETE_RANGE, Descriptor.start(range), () -> endOf(range));
             }
         }
 
         @Override
         public void message(byte[] channel, boolean sharded, Supplier<byte[]> message) {
             if (wantsMessages && interest.has(channel)) {
-                begin(sharded ? SHARD_MESSAGE : MESSAGE).longBytes(channel).longBytes(message.get());
+                add(sharded ? SHARD_MESSAGE : MESSAGE, channel, message);
             }
         }
     }

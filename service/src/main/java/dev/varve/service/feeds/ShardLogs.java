@@ -17,6 +17,7 @@ import dev.varve.sharding.catalogue.ShardMap;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -25,7 +26,9 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -59,11 +62,14 @@ public final class ShardLogs {
     /** The newest lineage of each shard that was read on this node. It holds for all replicas. */
     private final Map<Integer, Lineage> lineages = new ConcurrentHashMap<>();
 
-    /** The large records that are being read for other nodes. Each is in memory several times meanwhile. */
-    final FairBudget largeRecords = new FairBudget(16 << 20, 4 << 20);
+    /** The large pages that are being read for other nodes. */
+    private final FairBudget largePages = new FairBudget(16 << 20, 4 << 20);
 
-    /** The questions of clients, and the answers that they have not read yet. */
+    /** The small questions of clients, and the answers that they have not read yet. */
     private final FairBudget underWay = new FairBudget(16 << 20, 4 << 20);
+
+    /** The large ones. They wait for the allocator, so small ones must not stand behind them. */
+    private final FairBudget largeUnderWay = new FairBudget(16 << 20, 4 << 20);
 
     private final PastStrings pastStrings = new PastStrings(this);
     private final AtomicBoolean sweeps = new AtomicBoolean();
@@ -83,6 +89,8 @@ public final class ShardLogs {
         this.served = served;
         this.pool = pool;
         this.allocator = allocator;
+        largePages.chargeTo(allocator, Purpose.WORK);
+        largeUnderWay.chargeTo(allocator, Purpose.WORK);
         this.host = served.shards();
         this.shards = Shards.of(served);
         forgetGoneIn(revisions);
@@ -218,19 +226,63 @@ public final class ShardLogs {
      * holds that memory. A failure is reported after a pause, so that the caller may ask again at once.
      */
     public <T> CompletableFuture<T> start(Tenant tenant, long bytes, Supplier<T> task) {
-        long amount = Math.clamp(bytes, QUESTION_BYTES, underWay.capacity());
+        FairBudget budget = isLarge(bytes) ? largeUnderWay : underWay;
+        long amount = isLarge(bytes) ? atMostSure(Allocator.sizeOf(bytes)) : Math.max(bytes, QUESTION_BYTES);
         CompletableFuture<T> result = new CompletableFuture<>();
-        var _ = underWay.await(tenant, amount, () -> {
+        var _ = budget.await(tenant, amount, () -> {
             var _ = peers().tasks().start(tenant, task).whenComplete((value, failure) -> {
                 if (failure == null) {
-                    underWay.release(tenant, amount);
+                    budget.release(tenant, amount);
                     result.complete(value);
                 } else { // A long queue of tasks that cannot start must not be served by recursion.
-                    later(() -> underWay.release(tenant, amount), 0);
+                    later(() -> budget.release(tenant, amount), 0);
                     later(() -> result.completeExceptionally(failure), RETRY_MILLIS);
                 }
             });
         });
+        return result;
+    }
+
+    /** Returns whether a question or an answer of this size needs memory of the allocator. */
+    static boolean isLarge(long bytes) {
+        return bytes > Allocator.LARGE_BYTES;
+    }
+
+    /** The wait for a larger amount might never end. Only a node with higher limits than this one can cause that. */
+    private long atMostSure(long bytes) {
+        return Math.min(bytes, allocator.sureBytes(Purpose.WORK));
+    }
+
+    /**
+     * Returns how long a large answer to another node may wait for its memory. The asking node holds memory meanwhile.
+     * If this node does so too, the two may be waiting for each other, so the wait must be short.
+     */
+    long memoryWaitMillis(int bytes) {
+        return largeUnderWay.used() > 0 ? FeedRpc.WAIT_MILLIS_MAX : FeedRpc.millisEach(bytes) / 2;
+    }
+
+    /**
+     * Runs a read with the memory for a large answer to another node, and holds that while the result is encoded.
+     *
+     * @param afterWait runs a task when the wait must end. The result then fails with a {@link Refusal}
+     */
+    <T> CompletableFuture<T> onPool(Tenant tenant, long bytes, Executor afterWait, Consumer<Consumer<T>> read) {
+        long amount = atMostSure(bytes);
+        CompletableFuture<T> result = new CompletableFuture<>();
+        AtomicReference<@Nullable Runnable> giveUp = new AtomicReference<>();
+        FairBudget.Waiter waiter = largePages.await(tenant, amount, () -> {
+            var _ = onPool(tenant, read).whenComplete((value, failure) -> {
+                var _ = failure == null ? result.complete(value) : result.completeExceptionally(failure);
+                largePages.release(tenant, amount);
+            });
+        });
+        giveUp.set(() -> {
+            if (largePages.cancel(waiter)) {
+                result.completeExceptionally(new Refusal());
+            }
+        });
+        var _ = result.whenComplete((_, _) -> giveUp.set(null)); // The timer must not keep the answer.
+        afterWait.execute(() -> Optional.ofNullable(giveUp.get()).ifPresent(Runnable::run));
         return result;
     }
 

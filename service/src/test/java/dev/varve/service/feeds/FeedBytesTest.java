@@ -17,6 +17,7 @@ import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.testkit.GoldenFile;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -53,9 +54,9 @@ class FeedBytesTest {
         GoldenFile.compare("feeds.txt", lines.toString());
     }
 
-    private static byte[] page(Path data, PageCall.Request asked) {
+    private static List<ByteBuffer> page(Path data, PageCall.Request asked) {
         Store store = Store.open(data, StoreOptions.defaults());
-        List<byte[]> pages = new ArrayList<>();
+        List<List<ByteBuffer>> pages = new ArrayList<>();
         try (ServedStore served = new StandaloneStore(store, "a", Runnable::run)) {
             store.put(bytes("k1"), bytes("v"));
             store.put(bytes("other"), bytes("v"));
