@@ -253,7 +253,10 @@ class BlockingTest extends WaitingFixture {
         for (int i = 0; i < 4; i++) {
             block("BLPOP " + keys + " 0");
         }
-        assertThat(call(other, "BLPOP " + keys + " 0")).startsWith("-ERR").contains("--memory");
+        assertThat(call(other, "BLPOP " + keys + " 0"))
+                .as("other connections hold the memory")
+                .startsWith("-LOADING")
+                .contains("--memory");
     }
 
     @Test
