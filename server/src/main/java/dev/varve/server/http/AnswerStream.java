@@ -1,6 +1,7 @@
 package dev.varve.server.http;
 
 import dev.varve.service.ReadPool;
+import dev.varve.service.routing.Download;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.Unpooled;
@@ -111,22 +112,25 @@ final class AnswerStream {
         return started;
     }
 
-    /** Produces the next piece if the socket is writable. */
+    /** Frees the memory of a large value that was written, and produces the next piece if the socket is writable. */
     void goOn() {
-        if (producing || awaitingMemory || cancelled || !connection.channel().isWritable()) {
+        if (producing || awaitingMemory || cancelled) {
             return;
         }
         RequestReader reader = connection.reader();
-        long needed = leaseBytes + source.memoryBytes();
-        if (source.awaitsMemory()) {
+        long heldBytes = source.awaitsMemory() ? 0 : source.memoryBytes();
+        reader.reduceLease(leaseBytes + heldBytes);
+        reader.setRevocable(heldBytes > Download.MEMORY_BYTES); // The download of a long string may last for hours.
+        if (!connection.channel().isWritable()) {
+            return;
+        } else if (source.awaitsMemory()) {
             awaitingMemory = true;
             reader.releaseLease(); // A request that holds memory must not wait for more.
-            reader.withMemory(needed, () -> {
+            reader.withMemory(leaseBytes + source.memoryBytes(), () -> {
                 awaitingMemory = false;
                 produceNext();
             });
         } else {
-            reader.reduceLease(needed);
             produceNext();
         }
     }

@@ -4,12 +4,19 @@ import dev.varve.protocol.Problem;
 import dev.varve.server.Timeouts;
 import io.netty.channel.ChannelOutboundBuffer;
 import java.util.concurrent.TimeUnit;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The timeouts of one connection: deadlines of requests, and limits for clients that send or receive too slowly. All
  * times are from {@link NetworkContext#now}. Used only on the connection's event loop.
  */
 final class ConnectionTimeouts {
+
+    private static final Logger logger = LoggerFactory.getLogger(ConnectionTimeouts.class);
+
+    /** A longer time between two checks is a pause of the server, and does not count against a client. */
+    private static final long CHECK_NANOS_MAX = TimeUnit.MILLISECONDS.toNanos(500);
 
     private final Timeouts timeouts;
     private final long requestNanos;
@@ -34,6 +41,7 @@ final class ConnectionTimeouts {
     private long pendingBytes;
     private long pendingProgress;
     private long stalledSinceNanos;
+    private long checkedNanos;
 
     ConnectionTimeouts(Timeouts timeouts, long now) {
         this.timeouts = timeouts;
@@ -41,6 +49,7 @@ final class ConnectionTimeouts {
         this.lastReceivedNanos = now;
         this.lastAnsweredNanos = now;
         this.stalledSinceNanos = now;
+        this.checkedNanos = now;
         this.patientUntilNanos = now;
     }
 
@@ -130,6 +139,17 @@ final class ConnectionTimeouts {
         Intake intake = connection.intake();
         if ((isStalled(connection, now) || (connection.isAnswering() && intake.isRevoked()))
                 && !connection.isEndless()) {
+            connection.abort();
+            return;
+        }
+        long passedNanos = Math.min(now - checkedNanos, CHECK_NANOS_MAX);
+        checkedNanos = now;
+        if (pendingBytes > 0 && intake.delaysOthers(passedNanos)) {
+            logger.info(
+                    "Closed a connection from {} that read a large value too slowly, because other requests waited"
+                            + " for its {} bytes (--memory)",
+                    connection.channel().remoteAddress(),
+                    intake.leaseBytes());
             connection.abort();
             return;
         }

@@ -42,6 +42,10 @@ public abstract class Intake {
     private long waits;
     private long earlyNanos;
     private @Nullable Runnable onTurn;
+    private boolean revocable;
+
+    /** For how long others have waited for memory while the revocable lease has waited for its client. */
+    private long delayNanos;
 
     /** Null unless the body of the current request is stored while it arrives. */
     @Nullable
@@ -185,6 +189,7 @@ public abstract class Intake {
         waiter = null;
         waits++;
         if (waiting != null) {
+            memory.waitingAnswers.remove(this);
             connection.waits().end(ClientWaits.Kind.INTAKE_MEMORY);
             var _ = memory.of(waiting.amount()).cancel(waiting);
         }
@@ -222,6 +227,9 @@ public abstract class Intake {
             return;
         }
         connection.waits().begin(ClientWaits.Kind.INTAKE_MEMORY);
+        if (connection.isAnswering() && RequestMemory.isLarge(wanted)) {
+            memory.waitingAnswers.add(this);
+        }
         waiter = budget.await(tenant, wanted, () -> connection.later(() -> granted(wait, tenant, wanted, whenGranted)));
     }
 
@@ -248,6 +256,7 @@ public abstract class Intake {
     }
 
     private void granted(long wait, Tenant tenant, long bytes, Runnable whenGranted) {
+        memory.waitingAnswers.remove(this);
         if (state != State.MEMORY || waits != wait) {
             memory.release(tenant, bytes);
             return;
@@ -296,6 +305,24 @@ public abstract class Intake {
         }
     }
 
+    /**
+     * Sets whether the reservation holds a large value of a long answer. The connection is then closed if its client
+     * reads so slowly that others wait too long for this memory. The end of the reservation resets this.
+     */
+    public final void setRevocable(boolean isRevocable) {
+        revocable = isRevocable;
+        delayNanos = isRevocable ? delayNanos : 0;
+    }
+
+    /** Counts a time in which output has waited for the client. Returns whether the reservation must be revoked. */
+    final boolean delaysOthers(long nanos) {
+        if (!revocable || memory.large().waiting() == 0) {
+            return false;
+        }
+        delayNanos += nanos;
+        return delayNanos > memory.delayNanosMax();
+    }
+
     /** Releases the memory of the current request. */
     public final void releaseLease() {
         long bytes = takeLease();
@@ -308,6 +335,7 @@ public abstract class Intake {
     public final long takeLease() {
         long bytes = leaseBytes;
         leaseBytes = 0;
+        setRevocable(false);
         return bytes;
     }
 }

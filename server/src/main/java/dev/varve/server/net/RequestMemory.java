@@ -4,6 +4,9 @@ import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.memory.Purpose;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 
 /**
  * The memory for requests and large answers. A quarter is reserved for small ones, because a large request holds memory
@@ -19,6 +22,15 @@ public final class RequestMemory {
 
     /** An answer has to fit into one buffer. */
     private static final long SHARE_BYTES_MAX = 1 << 30;
+
+    /** A slow client may keep revocable memory from a request for this time. The request's deadline is far later. */
+    private static final long REQUEST_DELAY_NANOS_MAX = TimeUnit.SECONDS.toNanos(5);
+
+    /** The limit if only answers wait. They have no deadline, and slow clients must not keep closing each other. */
+    private static final long ANSWER_DELAY_NANOS_MAX = TimeUnit.MINUTES.toNanos(1);
+
+    /** The connections that wait for large memory in the middle of an answer. */
+    final Set<Intake> waitingAnswers = ConcurrentHashMap.newKeySet();
 
     private final FairBudget small;
     private final FairBudget large;
@@ -84,6 +96,11 @@ public final class RequestMemory {
     /** The most that one request can ever get. */
     long leaseBytesMax() {
         return leaseBytesMax;
+    }
+
+    /** Returns for how long a slow client may keep revocable memory from those who now wait for large memory. */
+    long delayNanosMax() {
+        return large.waiting() > waitingAnswers.size() ? REQUEST_DELAY_NANOS_MAX : ANSWER_DELAY_NANOS_MAX;
     }
 
     /** Returns the budget for a request or an answer of this size. Its memory must be released to the same budget. */

@@ -8,6 +8,7 @@ import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.FrameCursor;
 import dev.varve.storage.format.RecordHeader;
 import dev.varve.storage.log.LogEntry;
+import dev.varve.storage.memory.Allocator;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
@@ -18,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class LogBody implements BackupBody {
 
-    /** A larger entry needs memory of its own: for its record, and for the copy with plain checksums. */
+    /** A larger entry needs memory of its own. Its record gets plain checksums in place, and is not copied. */
     private static final int SMALL_BYTES_MAX = 64 << 10;
 
     private final DurableEntries entries;
@@ -77,7 +78,7 @@ final class LogBody implements BackupBody {
         int bytes = entry == null
                 ? entries.sizeBytes(index)
                 : RecordHeader.BYTES + entry.payload().limit();
-        memoryBytes = bytes > SMALL_BYTES_MAX ? 2L * bytes : 0;
+        memoryBytes = bytes > SMALL_BYTES_MAX ? Allocator.sizeOf(bytes) : 0;
         if (entry == null && memoryBytes > 0) {
             awaitsMemory = true;
         } else if (entry != null && archiver != null && isTooNew(entry, archiver.level())) {
@@ -116,6 +117,7 @@ final class LogBody implements BackupBody {
     private void end() {
         writer.end(index > entries.lastIndex());
         ended = true;
+        memoryBytes = 0;
     }
 
     @Override
