@@ -32,7 +32,8 @@ import org.slf4j.LoggerFactory;
  *
  * <p>While the client keeps up, it is given each line as soon as there is one, and the watch holds no memory between
  * them. At most {@value WatchPiece#BYTES_MAX} bytes wait for the socket. If there would be more, the watch is behind:
- * the read pool then produces a piece whenever the socket has taken the one before.
+ * the read pool then produces a piece whenever the socket has taken the one before. The memory for a large write is
+ * reserved before the write is read, and is {@linkplain Intake#setRevocable revocable} while the client receives it.
  *
  * <p>Thread safety: all methods run on the event loop, except {@link #produce}.
  */
@@ -70,6 +71,12 @@ final class WatchHandler implements Watcher {
 
     /** Bytes that the socket has not taken yet. */
     private int pendingBytes;
+
+    /** See {@link WatchPiece#neededBytes} of the last piece. */
+    private long neededBytes;
+
+    /** See {@link WatchPiece#heldBytes} of the last piece. */
+    private long heldBytes;
 
     /** True while the read pool produces a piece, or while that waits for memory. */
     private boolean reading;
@@ -308,41 +315,34 @@ final class WatchHandler implements Watcher {
         } else if (pendingBytes > 0) {
             flush(); // As above. The client was too slow for the next one.
         } else if (!open.waits()) {
-            reading = true;
-            read(0);
+            read(open);
         }
     }
 
     /** Produces the next piece when there is memory for it. */
-    private void read(int recordBytes) {
-        Watch open = watch;
-        if (open == null) {
-            return;
-        }
+    private void read(Watch open) {
+        reading = true;
         WatchLines encoder = lines == null ? new WatchLines(incarnation(), withTypes) : lines;
         lines = encoder;
-        if (!inLine && !open.holdsValues()) {
+        if (neededBytes > 0 || heldBytes == 0) {
             connection.reader().releaseLease(); // A request that holds memory must not wait for more.
-            connection
-                    .reader()
-                    // The record is in memory twice while its changes are copied.
-                    .withMemory(
-                            WatchPiece.BYTES_MAX + 2L * recordBytes, () -> produceOnPool(open, encoder, recordBytes));
+            connection.reader().withMemory(WatchPiece.BYTES_MAX + neededBytes, () -> produceOnPool(open, encoder));
         } else {
-            produceOnPool(open, encoder, recordBytes);
+            produceOnPool(open, encoder);
         }
     }
 
-    private void produceOnPool(Watch open, WatchLines encoder, int recordBytes) {
-        onPool = connection.server().readPool().goOn(connection.tenant(), () -> produce(open, encoder, recordBytes));
+    private void produceOnPool(Watch open, WatchLines encoder) {
+        long granted = connection.reader().leaseBytes() - WatchPiece.BYTES_MAX;
+        onPool = connection.server().readPool().goOn(connection.tenant(), () -> produce(open, encoder, granted));
         if (!onPool) {
             connection.abort();
         }
     }
 
-    private void produce(Watch open, WatchLines encoder, int recordBytes) {
+    private void produce(Watch open, WatchLines encoder, long granted) {
         WatchPiece piece =
-                WatchPiece.next(open, encoder, recordBytes, connection.channel().alloc());
+                WatchPiece.next(open, encoder, granted, connection.channel().alloc());
         try {
             thread().execute(() -> connection.guard(() -> produced(open, piece)));
         } catch (RejectedExecutionException e) { // The server has closed the connections.
@@ -364,6 +364,9 @@ final class WatchHandler implements Watcher {
             }
             return;
         }
+        neededBytes = piece.neededBytes();
+        heldBytes = piece.heldBytes();
+        reduceLease();
         int length = piece.bytes().readableBytes();
         if (length == 0) {
             piece.bytes().release();
@@ -379,14 +382,24 @@ final class WatchHandler implements Watcher {
         } else if (length > 0) {
             reportedRevision = Math.max(reportedRevision, open.position());
             send(framed(piece.bytes()), length);
-        } else if (piece.recordBytes() > 0) {
-            reading = true;
-            read(piece.recordBytes());
+        } else if (neededBytes > 0) {
+            read(open);
         } else if (!inLine && connection.loop().now() - sentNanos > heartbeatNanos) {
             sendProgress(open.position());
         } else {
             goOn();
         }
+    }
+
+    /** Keeps only the memory that stays in use while the client takes a piece. */
+    private void reduceLease() {
+        Intake reader = connection.reader();
+        if (heldBytes > WatchPiece.BYTES_MAX) {
+            reader.reduceLease(WatchPiece.BYTES_MAX + heldBytes);
+        } else if (reader.leaseBytes() > WatchPiece.BYTES_MAX) {
+            var _ = reader.growLease(WatchPiece.BYTES_MAX); // Changes to the budget of small requests, if it has room.
+        }
+        reader.setRevocable(reader.leaseBytes() > WatchPiece.BYTES_MAX);
     }
 
     // ---- The end ----

@@ -52,10 +52,12 @@ final class WatchLines {
         }
     };
 
-    /** The write whose line is being encoded; null if there is none. */
+    /** The changes that are being encoded; null between two lines, and between two records of a large write. */
     private @Nullable WatchedWrite write;
 
+    private long heldBytes;
     private int described;
+    private boolean inLine;
 
     WatchLines(long incarnation, boolean withTypes) {
         this.withTypes = withTypes;
@@ -69,15 +71,22 @@ final class WatchLines {
 
     /** Returns whether a line has begun, but is not encoded completely. */
     boolean isInLine() {
-        return write != null;
+        return inLine;
+    }
+
+    /** Returns the memory of the changes that are being encoded. */
+    long heldBytes() {
+        return write == null ? 0 : heldBytes;
     }
 
     /** Begins the line of a write, or continues it with the next changes of a large write. */
     void add(WatchedWrite next) {
-        if (write == null) {
+        if (!inLine) {
             json.beginWrite(token(next.revision()));
         }
+        inLine = true;
         write = next;
+        heldBytes = next.heapBytes();
         described = 0;
     }
 
@@ -85,11 +94,11 @@ final class WatchLines {
     boolean drain(ByteBuffer out) {
         WatchedWrite current = write;
         while (json.drain(out)) {
-            if (current == null || described > current.size()) {
-                write = null;
+            if (current == null) {
                 return true;
-            }
-            if (described == current.size() && current.continues()) {
+            } else if (described > current.size() || (described == current.size() && current.continues())) {
+                inLine = current.continues();
+                write = null;
                 return true;
             } else if (described == current.size()) {
                 json.endWrite();

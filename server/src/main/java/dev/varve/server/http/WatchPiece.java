@@ -13,13 +13,15 @@ import org.jspecify.annotations.Nullable;
  * The next lines of a watch that is behind.
  *
  * @param bytes the lines, with space for the framing of a chunk
- * @param recordBytes the memory that the next piece needs for a large record of the log; 0 if it needs none
+ * @param neededBytes the memory that the next piece must wait for, to read a large write; 0 if it needs none
+ * @param heldBytes the memory of the changes that stay until the next piece
  * @param inLine true if the piece ends within a line
  * @param failure why the watch cannot go on, such as a log that was compacted; null if it can
  */
 record WatchPiece(
         ByteBuf bytes,
-        int recordBytes,
+        long neededBytes,
+        long heldBytes,
         boolean inLine,
         @Nullable Throwable failure) {
 
@@ -30,17 +32,17 @@ record WatchPiece(
      * Reads and encodes the next piece. May wait for the disk.
      *
      * @param lines continues the line that the piece before has begun
-     * @param granted the memory that there is for a large record
+     * @param granted the memory that there is for a large write
      */
-    static WatchPiece next(Watch watch, WatchLines lines, int granted, ByteBufAllocator allocator) {
+    static WatchPiece next(Watch watch, WatchLines lines, long granted, ByteBufAllocator allocator) {
         ByteBuf bytes;
         try {
             bytes = AnswerStream.buffer(allocator, BYTES_MAX);
         } catch (RuntimeException | Error e) {
-            return new WatchPiece(Unpooled.EMPTY_BUFFER, 0, lines.isInLine(), e);
+            return new WatchPiece(Unpooled.EMPTY_BUFFER, 0, 0, lines.isInLine(), e);
         }
         ByteBuffer room = bytes.nioBuffer(bytes.readerIndex(), BYTES_MAX);
-        int needed = 0;
+        long needed = 0;
         Throwable failure = null;
         try {
             needed = fill(watch, lines, room, granted);
@@ -48,29 +50,27 @@ record WatchPiece(
             failure = e; // The client still gets what was encoded before.
         }
         bytes.writerIndex(bytes.readerIndex() + room.position());
-        return new WatchPiece(bytes, needed, lines.isInLine(), failure);
+        long held = Math.max(lines.heldBytes(), watch.heldBytes());
+        return new WatchPiece(bytes, needed, held, lines.isInLine(), failure);
     }
 
-    /** Encodes writes until the buffer is full, or nothing more can be read. Returns the memory for the next record. */
-    private static int fill(Watch watch, WatchLines lines, ByteBuffer room, int granted) {
-        int memory = granted;
-        int needed = 0;
-        while (!lines.isInLine() || lines.drain(room)) {
-            if (lines.isInLine()) { // The line keeps the memory of its first record.
-                WatchedWrite more = watch.next();
-                if (more == null) {
+    /** Encodes writes until the buffer is full, or nothing more can be read. Returns the memory to wait for. */
+    private static long fill(Watch watch, WatchLines lines, ByteBuffer room, long granted) {
+        long memory = granted;
+        long needed = 0;
+        while (true) {
+            if (lines.isInLine()) {
+                if (!lines.drain(room)) {
                     break;
                 }
-                lines.add(more);
-                continue;
+                memory = lines.isInLine() ? memory : 0; // The next large write waits for its own turn.
             }
-            needed = watch.bytesAhead();
-            if (needed > BYTES_MAX && needed > memory) {
+            long ahead = watch.bytesAhead();
+            if (ahead > memory) {
+                needed = ahead;
                 break;
             }
-            needed = 0;
-            memory = 0;
-            WatchedWrite next = room.remaining() < WatchJson.ROOM_BYTES_MIN ? null : watch.next();
+            WatchedWrite next = !lines.isInLine() && room.remaining() < WatchJson.ROOM_BYTES_MIN ? null : watch.next();
             if (next == null) {
                 break;
             }

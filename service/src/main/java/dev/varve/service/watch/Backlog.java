@@ -30,8 +30,11 @@ import org.jspecify.annotations.Nullable;
  * {@link MergedWatch}, which only notes where a large write is. That is read again when its turn has come, record by
  * record. One thread at a time uses a backlog.
  *
+ * <p>A large write is first only measured, without loading its values. It is read again when the caller has reserved
+ * the memory of {@link #bytesAhead}. So large writes to other keys need no memory.
+ *
  * <p>A line that has begun cannot be taken back. So the {@link ChunkedValues} of a write are prepared before its first
- * change is handed out. A write of several records is scanned for chunked strings first.
+ * change is handed out. A write of several records is first scanned for chunked strings, and for its largest record.
  */
 final class Backlog implements AutoCloseable {
 
@@ -40,9 +43,6 @@ final class Backlog implements AutoCloseable {
 
     /** The memory for writes that are not settled, if the node can spare it. Otherwise it is that of one line. */
     private static final int MERGE_BYTES = 256 << 10;
-
-    /** The assumed size of a record of a large write. */
-    private static final int RECORD_BYTES = 512 << 10;
 
     /** A feed that is less behind the cluster time is as good as at its end. Revisions of shards are microseconds. */
     private static final long NEAR_MICROS = TimeUnit.SECONDS.toMicros(1);
@@ -53,7 +53,10 @@ final class Backlog implements AutoCloseable {
     private final Tenant tenant;
     private final KeyRange keys;
     private final ShardFeeds feeds;
-    private final RecordEvents found = new RecordEvents(key -> true);
+    private final RecordEvents found = new RecordEvents(key -> true, this::skipped);
+
+    /** The chunked strings among the skipped changes of the last record. */
+    private final List<Event> skippedChunked = new ArrayList<>(0);
 
     /** Reads the first of the {@link #line} or of the {@link #unscanned} parts, if that is large. */
     private final ShardFeeds large;
@@ -61,7 +64,7 @@ final class Backlog implements AutoCloseable {
     /** The parts of the next write that were not handed out yet. */
     private final Deque<Part> line = new ArrayDeque<>();
 
-    /** The parts of the next write that may have further chunked strings. */
+    /** The parts of the next write that may have further chunked strings, or larger records. */
     private final Deque<Part> unscanned = new ArrayDeque<>();
 
     /** The chunked strings of the next or current write; null if it needs none. */
@@ -75,7 +78,7 @@ final class Backlog implements AutoCloseable {
     /** The shards whose logs were read. Any thread may read this set. */
     private final Set<Integer> shards = ConcurrentHashMap.newKeySet();
 
-    /** The memory for a record of the write with {@link #values}. */
+    /** The memory for the changes in any record of the next or current write, if that must be read again; or 0. */
     private long recordBytes;
 
     /** Null until the log of a shard is read. */
@@ -125,19 +128,23 @@ final class Backlog implements AutoCloseable {
     }
 
     /** See {@link Watch#bytesAhead}. */
-    int bytesAhead() {
-        ShardFeed root = root();
-        if (!untaken.isEmpty()) {
-            return 0;
-        } else if (root == null) {
+    long bytesAhead() {
+        if (root() == null && untaken.isEmpty()) {
             search();
             searched = true;
-        } else if (values == null) {
-            root.refresh();
-            return root.bytesAhead();
         }
-        long bytes = values == null ? recordBytes(line) : recordBytes + (unscanned.isEmpty() ? values.bytes() : 0);
-        return holdsValues() ? 0 : Math.clamp(bytes, 0, Integer.MAX_VALUE);
+        return holdsValues() ? 0 : writeBytes();
+    }
+
+    /** See {@link Watch#heldBytes}. A page of another node would not stay while the caller waits for memory. */
+    long heldBytes() {
+        return holdsValues() || dry ? writeBytes() : 0;
+    }
+
+    /** Returns the memory for the next or current write if it is large, and was measured; otherwise 0. */
+    private long writeBytes() {
+        long bytes = recordBytes + (values == null ? 0 : values.bytes());
+        return unscanned.isEmpty() && bytes > WatchedWrite.BYTES_MAX ? bytes : 0;
     }
 
     private static long recordBytes(Collection<Part> parts) {
@@ -169,11 +176,11 @@ final class Backlog implements AutoCloseable {
         root.refresh();
         dry = false;
         for (int i = 0; i < RECORDS_MAX && !dry; i++) {
-            dry = !root.next(found);
+            dry = !read(root, isPreparing() ? Long.MAX_VALUE : WatchedWrite.BYTES_MAX);
             List<Event> events = found.take();
             position = root.position();
-            if (!dry && (!events.isEmpty() || (withinWrite && !root.isWithinWrite()))) {
-                if (values == null && needsPreparing(root, events)) {
+            if (!dry && (found.bytes() > 0 || (withinWrite && !root.isWithinWrite()))) {
+                if (!isPreparing() && (found.hasSkipped() || needsPreparing(root, events))) {
                     goBack(root, events);
                     return null;
                 }
@@ -185,9 +192,20 @@ final class Backlog implements AutoCloseable {
         return null;
     }
 
+    private boolean read(ShardFeed feed, long bytesMax) {
+        skippedChunked.clear();
+        return found.read(feed, bytesMax);
+    }
+
+    private void skipped(Event event) {
+        if (ChunkedValues.isChunked(event)) {
+            skippedChunked.add(event);
+        }
+    }
+
     private @Nullable WatchedWrite handOut(long revision, List<Event> events) {
         if (values == null) {
-            return new WatchedWrite(revision, events, withinWrite);
+            return handedOut(revision, events);
         }
         untaken.addAll(events);
         untakenRevision = revision;
@@ -196,24 +214,39 @@ final class Backlog implements AutoCloseable {
 
     private @Nullable WatchedWrite take(ChunkedValues prepared) {
         List<Event> events = prepared.take(untaken);
-        values = isWithinWrite() ? prepared : null;
-        return events == null ? null : new WatchedWrite(untakenRevision, events, isWithinWrite());
+        return events == null ? null : handedOut(untakenRevision, events);
     }
 
-    // ---- Preparing the values of chunked strings ----
+    private WatchedWrite handedOut(long revision, List<Event> events) {
+        if (!isWithinWrite()) {
+            values = null;
+            recordBytes = 0;
+        }
+        return new WatchedWrite(revision, events, isWithinWrite());
+    }
+
+    // ---- Preparing a large write, and the values of chunked strings ----
 
     private boolean needsPreparing(ShardFeed feed, List<Event> events) {
-        return !watch.takesSizes() && (feed.isWithinWrite() || ChunkedValues.areIn(events));
+        return feed.isWithinWrite()
+                || (!watch.takesSizes() && (!skippedChunked.isEmpty() || ChunkedValues.areIn(events)));
+    }
+
+    /** Describes the write of the record that a feed has just shown. */
+    private Part part(ShardFeed feed, long commitRevision, List<Event> events) {
+        return new Part(
+                source(feed),
+                commitRevision,
+                feed.revision(),
+                found.hasSkipped() || feed.isWithinWrite() ? null : events,
+                found.bytes(),
+                needsPreparing(feed, events));
     }
 
     /** Puts the root's feed before the write of its last record, so that no record is held while memory is awaited. */
     private void goBack(ShardFeed root, List<Event> events) {
-        long revision = root.revision();
-        long bytes = bytes(root, events);
-        position = revision - 1;
-        beginPreparing(
-                List.of(new Part(source(root), revision, revision, root.isWithinWrite() ? null : events, bytes, true)),
-                bytes);
+        position = root.revision() - 1;
+        beginPreparing(List.of(part(root, root.revision(), events)), found.bytes());
         feeds.add(Descriptor.ROOT, root.keys(), position);
         feeds.all().forEach(ShardFeed::refresh); // From now on, the new feed keeps the log.
         root.close();
@@ -222,7 +255,7 @@ final class Backlog implements AutoCloseable {
     private void beginPreparing(Collection<Part> parts, long bytes) {
         recordBytes = bytes;
         for (Part part : parts) {
-            if (part.mayHaveChunked()) {
+            if (part.needsPreparing()) {
                 values = values == null ? watch.valuesOf(part.commitRevision()) : values;
                 if (part.events() == null) {
                     unscanned.add(part);
@@ -240,16 +273,18 @@ final class Backlog implements AutoCloseable {
         if (part == null) {
             return wanted.fetch();
         }
-        wanted.note(Objects.requireNonNullElse(nextOfLarge(unscanned), List.of()), part);
+        var _ = nextOfLarge(unscanned, 0);
+        recordBytes = Math.max(recordBytes, found.bytes());
+        wanted.note(skippedChunked, part);
         return false;
     }
 
+    /** Returns whether a write was found that is large, or has chunked strings, and was not handed out completely. */
     boolean isPreparing() {
-        return values != null;
+        return values != null || recordBytes > 0;
     }
 
-    /** See {@link Watch#holdsValues}. */
-    boolean holdsValues() {
+    private boolean holdsValues() {
         return values != null && values.hasStarted();
     }
 
@@ -291,7 +326,7 @@ final class Backlog implements AutoCloseable {
                 restart(merged);
             } else if (lowest == null) {
                 dry = true;
-            } else if (!read(lowest, merged)) {
+            } else if (!readInto(merged, lowest)) {
                 if (refreshed.add(lowest)) {
                     lowest.refresh();
                 } else {
@@ -305,26 +340,12 @@ final class Backlog implements AutoCloseable {
         return new Source(feed.shard(), feed.keys());
     }
 
-    /** Returns the memory for a record of the write whose changes a feed has just shown. */
-    private static long bytes(ShardFeed feed, List<Event> events) {
-        return Math.max(WatchedWrite.bytes(events), feed.isWithinWrite() ? RECORD_BYTES : 0);
-    }
-
-    private boolean read(ShardFeed feed, MergedWatch merged) {
-        boolean read = feed.next(found);
-        List<Event> events = found.take();
+    private boolean readInto(MergedWatch merged, ShardFeed feed) {
+        long bytesMax = Math.max(mergeBytes, WatchedWrite.BYTES_MAX);
+        boolean read = read(feed, bytesMax / (1 + feeds.all().size()));
         shards.add(feed.shard());
-        if (!events.isEmpty()) {
-            long bytes = bytes(feed, events);
-            long bytesMax = Math.max(mergeBytes, WatchedWrite.BYTES_MAX)
-                    / (1 + feeds.all().size());
-            merged.add(new Part(
-                    source(feed),
-                    feed.commitRevision(),
-                    feed.revision(),
-                    bytes <= bytesMax ? events : null,
-                    bytes,
-                    needsPreparing(feed, events)));
+        if (found.bytes() > 0) {
+            merged.add(part(feed, feed.commitRevision(), found.take()));
             feed.skipWrite();
         }
         return read;
@@ -342,8 +363,8 @@ final class Backlog implements AutoCloseable {
         long revision = line.getFirst().commitRevision();
         List<Event> events = new ArrayList<>();
         dry = false;
-        if (withinWrite && line.getFirst().events() == null) { // By now the caller has the memory for it.
-            events = nextOfLarge(line);
+        if (line.getFirst().events() == null) {
+            events = nextOfLarge(line, Long.MAX_VALUE);
             if (events == null) {
                 return null;
             }
@@ -359,14 +380,14 @@ final class Backlog implements AutoCloseable {
     }
 
     /** Reads the next record of the first part, and removes that part after its last record. */
-    private @Nullable List<Event> nextOfLarge(Deque<Part> parts) {
+    private @Nullable List<Event> nextOfLarge(Deque<Part> parts, long bytesMax) {
         Part part = parts.getFirst();
         if (large.all().isEmpty()) {
             large.add(part.source().shard(), part.source().keys(), part.revision() - 1);
         }
         ShardFeed feed = large.all().getFirst();
         feed.refresh();
-        dry = !feed.next(found);
+        dry = !read(feed, bytesMax);
         if (feed.position() >= part.revision()) {
             large.close();
             parts.removeFirst();

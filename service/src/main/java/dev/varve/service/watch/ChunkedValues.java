@@ -78,11 +78,15 @@ final class ChunkedValues {
     /** Returns whether some of these changes concern a chunked string. */
     static boolean areIn(List<Event> events) {
         for (int i = 0; i < events.size(); i++) {
-            if (events.get(i) instanceof Event.Head head && length(head) >= 0) {
+            if (isChunked(events.get(i))) {
                 return true;
             }
         }
         return false;
+    }
+
+    static boolean isChunked(Event event) {
+        return event instanceof Event.Head head && length(head) >= 0;
     }
 
     /** Returns the length of a chunked string, or -1 for a collection. */
@@ -98,7 +102,7 @@ final class ChunkedValues {
      */
     void note(List<Event> events, Part part) {
         for (Event event : events) {
-            if (event instanceof Event.Head head) {
+            if (event instanceof Event.Head head && !watch.takesSizes()) {
                 note(head.key(), length(head), part);
             }
         }
@@ -121,9 +125,9 @@ final class ChunkedValues {
         return bytes > bytesMax;
     }
 
-    /** Returns the memory for the noted strings. */
+    /** Returns the memory for the noted strings. A string is in memory twice while it is read as a client would. */
     long bytes() {
-        return isStreamed() ? longestBytes : bytes;
+        return 2 * (isStreamed() ? longestBytes : bytes);
     }
 
     /** Returns whether the values take memory. */

@@ -39,8 +39,8 @@ final class MergedWatch {
      *
      * @param revision the revision of the write in that shard
      * @param events null if they are too large, and must be read again
-     * @param bytes the memory of the changes, or of the largest record that has them
-     * @param mayHaveChunked false if the changes are known to need no value of a chunked string
+     * @param bytes the memory of the changes; in a write of several records, of those in the first that has any
+     * @param needsPreparing false if the changes are in one record, and need no value of a chunked string
      */
     record Part(
             Source source,
@@ -48,7 +48,7 @@ final class MergedWatch {
             long revision,
             @Nullable List<Event> events,
             long bytes,
-            boolean mayHaveChunked) {
+            boolean needsPreparing) {
 
         private long heldBytes() {
             return PART_BYTES + (events == null ? 0 : bytes);

@@ -23,9 +23,9 @@ import org.jspecify.annotations.Nullable;
  * <p>The rights are checked after each write is read and before it is reported. By then the table of users has every
  * change that precedes the write in the log, so a user never gets a write that follows the loss of the right.
  *
- * <p>Thread safety: all methods are for the thread of the {@link Watcher}, except {@link #next} and
- * {@link #bytesAhead}. These may wait for the disk, and run on another thread while the first one calls neither
- * {@link #join}, {@link #waits} nor {@link #close}.
+ * <p>Thread safety: all methods are for the thread of the {@link Watcher}, except {@link #next},
+ * {@link #bytesAhead} and {@link #heldBytes}. These may wait for the disk, and run on another thread while the first
+ * one calls neither {@link #join}, {@link #waits} nor {@link #close}.
  */
 public final class Watch {
 
@@ -149,13 +149,19 @@ public final class Watch {
         }
     }
 
-    /** The memory that {@link #next} needs for the next record of the log if it was not read yet; otherwise 0. */
-    public int bytesAhead() {
+    /** The memory that the caller must reserve before it calls {@link #next}; 0 if the next changes are small. */
+    public long bytesAhead() {
         try {
             return reader().bytesAhead();
         } catch (StoreException e) {
             throw all.failure(e, position);
         }
+    }
+
+    /** The memory of {@link #bytesAhead} that must stay reserved until the next call of {@link #next}. */
+    public long heldBytes() {
+        Backlog reader = backlog;
+        return reader == null ? 0 : reader.heldBytes();
     }
 
     private Backlog reader() {
@@ -293,11 +299,6 @@ public final class Watch {
         if (state != State.CLOSED) {
             all.read(caller, operations, reader);
         }
-    }
-
-    /** Returns whether the next write already uses the memory of {@link #bytesAhead}, which must then stay reserved. */
-    public boolean holdsValues() {
-        return backlog != null && backlog.holdsValues();
     }
 
     void missValue() {

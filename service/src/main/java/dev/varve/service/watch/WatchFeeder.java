@@ -38,6 +38,9 @@ import org.slf4j.LoggerFactory;
  * <p>With shards it reads the log of each shard that is watched. Each prefix has its own {@link MergedWatch} while one
  * of its writes is not settled, so a watch depends only on its own shards. This thread then also admits the watches.
  *
+ * <p>It loads no large value, and so needs no account. The watches of a large write read it by themselves, when they
+ * have the memory.
+ *
  * <p>While several tenants watch, each may cause only so much work in one round. Its further watches then fall behind,
  * and read the log by themselves. So a flood of writes to one tenant's watches does not delay those of the others.
  */
@@ -78,6 +81,9 @@ final class WatchFeeder implements AutoCloseable {
     /** The approximate memory of the writes that are sent together. */
     private static final int TASK_BYTES_MAX = 256 << 10;
 
+    /** The memory for the changes of one write, in all prefixes. The watches of further changes fall behind. */
+    private static final int WRITE_BYTES_MAX = 256 << 10;
+
     private static final int DELIVERY_BYTES = 64;
 
     /** A watch that must read more than this would get too many others meanwhile. */
@@ -91,7 +97,12 @@ final class WatchFeeder implements AutoCloseable {
 
     private final ShardLogs logs;
     private final WatchGroups groups = new WatchGroups();
-    private final RecordEvents found = new RecordEvents(groups::isWatched);
+
+    /** The groups with a change that was skipped in the last record. Used by the feeder's thread. */
+    private final Set<WatchGroups.Group> skipped = new LinkedHashSet<>();
+
+    private final RecordEvents found =
+            new RecordEvents(groups::isWatched, event -> groups.forEachOf(event, skipped::add));
     private final OwnedThread thread = new OwnedThread("varve-watch", this::run);
     private final Semaphore tasks = new Semaphore(TASKS_MAX);
     private boolean running;
@@ -320,9 +331,15 @@ final class WatchFeeder implements AutoCloseable {
         }
         long bytesMax = unsettledBytes + FEED_BYTES_MAX;
         int records = 0;
-        var _ = found.take(); // Left by a record that has failed.
-        while ((atOnce || (records < RECORDS_MAX && unsettledBytes < bytesMax)) && feed.next(found)) {
+        skipped.clear(); // Left by a record that has failed.
+        while ((atOnce || (records < RECORDS_MAX && unsettledBytes < bytesMax)) && found.read(feed, WRITE_BYTES_MAX)) {
             records = Math.min(RECORDS_MAX, records + 1);
+            if (found.hasSkipped()) {
+                skipped.stream()
+                        .filter(group -> feed.commitRevision() > group.from)
+                        .forEach(group -> leaveAll(group, feed.commitRevision()));
+                skipped.clear();
+            }
             List<Event> events = found.take();
             if (!events.isEmpty()) {
                 groups.forEach(events, group -> add(group, feed, events, atOnce));
@@ -352,8 +369,11 @@ final class WatchFeeder implements AutoCloseable {
     private void give(WatchGroups.Group group, @Nullable WatchedWrite write, int changes) {
         if (write == null) {
             return;
+        } else if (write.bytes() > WatchedWrite.BYTES_MAX) {
+            leaveAll(group, write.revision());
+            return;
         }
-        gatheredBytes += Math.min(WatchedWrite.BYTES_MAX, write.bytes());
+        gatheredBytes += write.heapBytes();
         for (Watch watch : group.watches()) {
             if (mayWork(watch.tenant(), 1 + changes / DELIVERY_CHANGES)) {
                 gather(watch, write, write.revision());
@@ -377,13 +397,13 @@ final class WatchFeeder implements AutoCloseable {
             group.watches().stream().filter(watch -> !watch.takesSizes()).forEach(watch -> leave(watch, revision));
         }
         MergedWatch merge = unsettled.computeIfAbsent(group, absent -> new MergedWatch(group.from, GROUP_BYTES_MAX));
-        long bytes = WatchedWrite.bytes(events);
+        long bytes = WatchedWrite.heapBytes(events);
         unsettledBytes -= merge.bytes();
         merge.add(new MergedWatch.Part(
                 new MergedWatch.Source(feed.shard(), feed.keys()), revision, feed.revision(), events, bytes, true));
         boolean isHeavy = unsettledBytes + merge.bytes() > UNSETTLED_BYTES_MAX
                 && merge.bytes() >= unsettledBytes / unsettled.size();
-        if (isHeavy || merge.hasDropped() || bytes > WatchedWrite.BYTES_MAX) {
+        if (isHeavy || merge.hasDropped() || WatchedWrite.bytes(events) > WatchedWrite.BYTES_MAX) {
             unsettled.remove(group);
             leaveAll(group, revision);
         } else {

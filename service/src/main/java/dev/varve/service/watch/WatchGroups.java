@@ -118,7 +118,8 @@ final class WatchGroups {
         all.forEach(found);
     }
 
-    private void forEachOf(Event event, Consumer<Group> found) {
+    /** Finds the groups that a change concerns. */
+    void forEachOf(Event event, Consumer<Group> found) {
         switch (event) {
             case Event.Plain plain -> forEachOf(plain.change(), found);
             case Event.Head head -> forEachOf(head.key(), found);

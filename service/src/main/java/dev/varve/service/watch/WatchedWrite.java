@@ -4,6 +4,7 @@ import dev.varve.commands.collections.Head;
 import dev.varve.storage.Change;
 import dev.varve.storage.Event;
 import dev.varve.storage.KeyRange;
+import dev.varve.storage.memory.Allocator;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -20,6 +21,9 @@ public final class WatchedWrite {
     static final int BYTES_MAX = 16 << 10;
 
     private static final int CHANGE_BYTES = 32;
+
+    /** The objects of a change, besides its key and its value. */
+    private static final int OBJECTS_BYTES = 96;
 
     private final long revision;
     private final List<Event> events;
@@ -88,23 +92,39 @@ public final class WatchedWrite {
     }
 
     static long bytes(List<Event> events) {
+        return heapBytes(events) - (long) (OBJECTS_BYTES - CHANGE_BYTES) * events.size();
+    }
+
+    /** The memory of its changes. */
+    public long heapBytes() {
+        return heapBytes(events);
+    }
+
+    static long heapBytes(List<Event> events) {
         long bytes = 0;
         for (Event event : events) {
-            bytes += CHANGE_BYTES
-                    + (event instanceof Event.Head head
-                            ? head.key().length + head.value().length
-                            : bytes(((Event.Plain) event).change()));
+            bytes += event instanceof Event.Head head
+                    ? heapBytes(head.key().length, head.value().length)
+                    : heapBytes(((Event.Plain) event).change());
         }
         return bytes;
     }
 
-    private static long bytes(Change change) {
+    static long heapBytes(Change change) {
         return switch (change) {
-            case Change.Put put -> (long) put.key().length + put.value().length;
-            case Change.Delete delete -> delete.key().length;
-            case Change.Expire expire -> expire.key().length;
-            case Change.DeleteRange deleted -> 0;
+            case Change.Put put -> heapBytes(put.key().length, put.value().length);
+            case Change.Delete delete -> heapBytes(delete.key().length, 0);
+            case Change.Expire expire -> heapBytes(expire.key().length, 0);
+            case Change.DeleteRange(KeyRange range) -> heapBytes(length(range.start()), length(range.end()));
         };
+    }
+
+    static long heapBytes(int keyLength, int valueLength) {
+        return OBJECTS_BYTES + keyLength + Allocator.sizeOf(valueLength);
+    }
+
+    private static int length(byte @Nullable [] bound) {
+        return bound == null ? 0 : bound.length;
     }
 
     /** The revision of the write. With shards it is the commit revision, which unrelated writes may share. */

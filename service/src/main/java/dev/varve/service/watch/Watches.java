@@ -163,7 +163,7 @@ public final class Watches implements AutoCloseable {
                     if (refusal != null) {
                         throw refusal;
                     }
-                    begin(caller, prefix, after, false, watcher);
+                    begin(caller, prefix, after, true, watcher);
                 } catch (ServiceException e) {
                     watcher.refused(e);
                 }

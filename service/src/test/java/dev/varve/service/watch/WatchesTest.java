@@ -24,6 +24,7 @@ import dev.varve.storage.Durability;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.WriteBatch;
 import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.time.InstantSource;
@@ -38,6 +39,8 @@ import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(60)
 class WatchesTest {
@@ -200,6 +203,32 @@ class WatchesTest {
             assertThatThrownBy(watch::next).isInstanceOf(ServiceException.class);
             assertThatThrownBy(watch::checkRights).as("and it stays refused").isInstanceOf(ServiceException.class);
             watch.close();
+        }
+    }
+
+    /** The thread of this client runs no task, so a task would keep its value for ever. */
+    @ParameterizedTest
+    @ValueSource(ints = {20_000, 1 << 20})
+    void aLargeValueIsNotQueuedForAWatch(int length, @TempDir Path data) throws Exception {
+        Store store = Store.open(data, StoreOptions.defaults());
+        try (ServedStore served = new StandaloneStore(store, "a", Runnable::run);
+                Watches watches = watches(served)) {
+            Caller caller = new AccessControl(served, AUDIT, null, false, false)
+                    .caller(null, "127.0.0.1", true, Tenant.ANONYMOUS);
+            Client large = new Client();
+            Client small = new Client();
+            watches.open(caller, new byte[] {1}, null, Long.MAX_VALUE, large);
+            watches.open(caller, new byte[] {2}, null, Long.MAX_VALUE, small);
+            assertThat(large.watch.join().join()).isTrue();
+            assertThat(small.watch.join().join()).isTrue();
+
+            store.write(
+                    new WriteBatch().put(new byte[] {1}, new byte[length]).put(new byte[] {2}, new byte[1]),
+                    Durability.ACCEPTED);
+            large.told.await();
+            small.told.await();
+
+            assertThat(watches.behind()).isEqualTo(1);
         }
     }
 
