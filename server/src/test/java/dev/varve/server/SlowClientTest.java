@@ -293,7 +293,7 @@ class SlowClientTest {
     @Test
     @Tag("proof")
     void rangesOfLargeValuesWaitForMemoryAndAreWholeAllTheSame() throws Exception {
-        VarveServer running = start(options().timeouts(timeouts()).requestMemoryBytes(16L * MIB));
+        VarveServer running = startWithManualTime(options().timeouts(timeouts()).requestMemoryBytes(16L * MIB));
         int values = 3;
         int length = 7 * MIB;
         for (int i = 0; i < values; i++) {
@@ -307,7 +307,10 @@ class SlowClientTest {
         }
         awaitMetric(running, "varve_requests_waiting_for_memory", 4);
         try (RawClient late = new RawClient(running.httpAddress())) {
-            Answer answer = late.exchange(head("GET /range?start=s&end=u&timeout=200ms"));
+            late.send(head("GET /range?start=s&end=u&timeout=200ms"));
+            awaitMetric(running, "varve_requests_waiting_for_memory", 5);
+            time.advance(Duration.ofMillis(201));
+            Answer answer = late.answer();
             assertThat(answer.status()).isEqualTo(503);
             assertThat(answer.text()).contains("\"code\":\"overloaded\"");
         }
