@@ -123,11 +123,6 @@ final class LocalLog implements LogReader, AutoCloseable {
         return position != ShardFeed.NOW && (position < lineage.born() || position >= lost) ? lineage : null;
     }
 
-    /** See {@link Changes#bytesAhead}. */
-    int bytesAhead() {
-        return changes == null ? 0 : changes.bytesAhead();
-    }
-
     /** See {@link Changes#await}. */
     boolean await(Duration timeout) throws InterruptedException {
         return changes != null && changes.await(timeout);

@@ -26,8 +26,8 @@ import org.slf4j.LoggerFactory;
  * {@link #PAGELESS_SECONDS_MAX} seconds, the feed fails, even if the merged shard already serves. A feed also waits
  * while its replica has a later change of users than this node.
  *
- * <p>One thread at a time uses a feed. Only {@link #refresh}, {@link #next} and {@link #bytesAhead} wait for the disk,
- * and none waits for another node.
+ * <p>One thread at a time uses a feed. Only {@link #refresh} and {@link #next} wait for the disk, and neither waits for
+ * another node.
  */
 public final class ShardFeed implements AutoCloseable {
 
@@ -370,16 +370,6 @@ public final class ShardFeed implements AutoCloseable {
             closeLocal();
             closeCall();
             refresh();
-        }
-    }
-
-    /** Returns the memory that {@link #next} needs for a record on this node that it has not read yet, or 0. */
-    public int bytesAhead() {
-        try {
-            return local == null ? 0 : local.bytesAhead();
-        } catch (StoreException e) {
-            readElsewhere(e);
-            return 0;
         }
     }
 
