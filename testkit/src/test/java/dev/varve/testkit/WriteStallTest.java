@@ -148,7 +148,9 @@ class WriteStallTest {
                     }
                 });
             }
-            assertThat(deleting).filteredOn(Thread.currentThread().getName()::equals).hasSizeGreaterThan(4);
+            assertThat(deleting)
+                    .filteredOn(Thread.currentThread().getName()::equals)
+                    .hasSizeGreaterThan(4);
         }
     }
 
