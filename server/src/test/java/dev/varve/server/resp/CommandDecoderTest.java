@@ -159,6 +159,6 @@ class CommandDecoderTest {
         while (decoder.decode(in, false) == CommandDecoder.State.MEMORY) {
             decoder.grant(decoder.chargedBytes());
         }
-        assertThat(decoder.chargedBytes() - decoder.memoryBytes()).isEqualTo(2 * ("EXISTS".length() + 10_000));
+        assertThat(decoder.chargedBytes() - decoder.memoryBytes()).isEqualTo(2L * ("EXISTS".length() + 10_000));
     }
 }

@@ -227,7 +227,6 @@ final class LogPage implements LogReader {
     private static final class Encoder implements WriteVisitor {
 
         private static final int CHANGE_BYTES = 1 + 2 * Integer.BYTES;
-        private static final Supplier<byte[]> NO_VALUE = () -> NOTHING;
 
         private final Interest interest;
         private final boolean wantsMessages;
@@ -257,14 +256,14 @@ final class LogPage implements LogReader {
         @Override
         public void put(byte[] key, boolean isHead, Supplier<byte[]> value) {
             if (!wantsMessages && interest.has(key)) {
-                add(isHead ? HEAD : PUT, key, interest.kind() == Interest.Kind.CHANGES ? value : NO_VALUE);
+                add(isHead ? HEAD : PUT, key, interest.kind() == Interest.Kind.CHANGES ? value : () -> NOTHING);
             }
         }
 
         @Override
         public void delete(byte[] key, boolean expired) {
             if (interest.has(key)) {
-                add(expired ? EXPIRE : DELETE, key, NO_VALUE);
+                add(expired ? EXPIRE : DELETE, key, () -> NOTHING);
             }
         }
 
