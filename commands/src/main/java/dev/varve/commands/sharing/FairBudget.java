@@ -253,17 +253,23 @@ public final class FairBudget {
         return true;
     }
 
-    /** Serves a request out of turn if {@link #tryOverdraw} would. Does nothing if it waits no longer. */
+    /**
+     * Serves a request out of turn if {@link #tryOverdraw} would. Otherwise it becomes the first of its tenant. Does
+     * nothing if it waits no longer.
+     */
     public void hurry(Waiter waiter, long overdraft) {
-        List<Waiter> served;
+        List<Waiter> served = new ArrayList<>(1);
         synchronized (this) {
-            if (!waiter.account.waiters.contains(waiter) || !tryOverdraw(waiter.tenant(), waiter.amount, overdraft)) {
+            if (!waiter.account.waiters.contains(waiter)) {
                 return;
+            } else if (tryOverdraw(waiter.tenant(), waiter.amount, overdraft)) {
+                dequeue(waiter);
+                served.add(waiter);
+            } else {
+                waiter.account.waiters.addFirst(waiter);
             }
-            dequeue(waiter);
-            served = serve(waiter.account);
+            served.addAll(serve(waiter.account));
         }
-        waiter.granted.run();
         tell(served);
     }
 

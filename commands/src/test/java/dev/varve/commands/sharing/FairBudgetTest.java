@@ -143,6 +143,16 @@ class FairBudgetTest {
     }
 
     @Test
+    void aHurriedRequestThatDoesNotFitIsServedFirst() {
+        FairBudget budget = new FairBudget(100, 0);
+        budget.charge(ANN, 100);
+        await(budget, ANN, 30);
+        budget.hurry(await(budget, ANN, 40), 0);
+        budget.release(ANN, 40);
+        assertThat(granted).containsExactly("ann40");
+    }
+
+    @Test
     void aHurriedRequestMakesWayForTheNext() {
         FairBudget budget = new FairBudget(100, 0);
         budget.charge(ANN, 60);

@@ -24,6 +24,9 @@ public final class MemoryShare {
     private FairBudget.@Nullable Waiter waiter;
     private long waits;
 
+    /** The connection's memory that only the end of the wait frees. */
+    private long stalledBytes;
+
     public MemoryShare(Connection connection) {
         this.connection = connection;
         this.memory = connection.loop().network().memory();
@@ -72,7 +75,7 @@ public final class MemoryShare {
                 wanted,
                 () -> connection.later(() -> {
                     if (waits == wait) {
-                        waiter = null;
+                        endWait();
                         chargeTo(asking);
                         heldBytes += wanted;
                         then.run();
@@ -87,20 +90,39 @@ public final class MemoryShare {
         return waiter != null;
     }
 
-    /** Lets {@link #add} pass the queue for memory, and exceed the budget as a growing request may. */
-    public void hurry() {
-        if (waiter != null) {
-            RequestMemory.hurry(memory.large(), waiter);
+    /**
+     * Lets {@link #add} pass the queue for memory, and exceed the budget as a growing request may.
+     *
+     * @param keptBytes what the connection holds until the wait ends
+     * @return false if the wait could deadlock. The caller must end it
+     */
+    public boolean hurry(long keptBytes) {
+        FairBudget.Waiter waiting = waiter;
+        if (waiting == null) {
+            return true;
+        } else if (keptBytes > stalledBytes) {
+            if (!memory.tryStall(keptBytes - stalledBytes, waiting.amount())) {
+                return false;
+            }
+            stalledBytes = keptBytes;
         }
+        RequestMemory.hurry(memory.large(), waiting);
+        return true;
     }
 
     /** Ends the wait of {@link #add}, whose task then never runs. */
     public void cancel() {
         if (waiter != null) {
             var _ = memory.large().cancel(waiter);
-            waiter = null;
+            endWait();
             waits++;
         }
+    }
+
+    private void endWait() {
+        waiter = null;
+        memory.endStall(stalledBytes);
+        stalledBytes = 0;
     }
 
     /** Frees what the share holds beyond so many bytes. */

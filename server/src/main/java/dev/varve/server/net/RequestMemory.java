@@ -1,5 +1,6 @@
 package dev.varve.server.net;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.memory.Allocator;
@@ -13,8 +14,8 @@ import java.util.concurrent.TimeUnit;
  * for its whole announced body, even while its client sends nothing.
  *
  * <p>Bytes are reserved <em>before</em> they are read from a socket. So a request that does not fit stays in the
- * socket, and flow control slows its sender down. A request that holds memory never waits for more, so the queues
- * cannot deadlock. Thread-safe.
+ * socket, and flow control slows its sender down. A command cannot drop its arguments while it waits for the memory of
+ * its reply. So it waits only if that cannot deadlock: see {@link #tryStall}. Thread-safe.
  */
 public final class RequestMemory {
 
@@ -39,6 +40,10 @@ public final class RequestMemory {
     private final long shareBytes;
     private final long partBytes;
     private final long leaseBytesMax;
+
+    /** What the connections hold that wait for more. */
+    @GuardedBy("this")
+    private long stalledBytes;
 
     /**
      * @param largestBytes the size of the largest request, which must always fit
@@ -76,6 +81,25 @@ public final class RequestMemory {
     /** Serves a request out of turn, within the bound of {@link #tryGrow}. */
     static void hurry(FairBudget budget, FairBudget.Waiter waiter) {
         budget.hurry(waiter, budget.capacity());
+    }
+
+    /** Returns whether a request can ever get an amount while so much stays in use. */
+    public boolean fitsBeside(long heldBytes, long wantedBytes) {
+        return heldBytes + wantedBytes <= partBytes || heldBytes <= partBytes / 4;
+    }
+
+    /**
+     * Counts memory that a connection keeps while it waits for more, until {@link #endStall}. Returns false if the
+     * wanted amount does not fit beside all such memory. So the connection that came last can always go on.
+     */
+    synchronized boolean tryStall(long heldBytes, long wantedBytes) {
+        boolean fits = fitsBeside(stalledBytes + heldBytes, wantedBytes);
+        stalledBytes += fits ? heldBytes : 0;
+        return fits;
+    }
+
+    synchronized void endStall(long heldBytes) {
+        stalledBytes -= heldBytes;
     }
 
     /** Returns whether memory of this size belongs to the budget of large requests. */

@@ -124,9 +124,13 @@ final class Backlog {
         return share.isWaiting();
     }
 
-    /** Lets {@link #expect} pass the queue for memory. */
-    void hurry() {
-        share.hurry();
+    /**
+     * Lets {@link #expect} pass the queue for memory. Returns false if the wait could deadlock.
+     *
+     * @param commandBytes what the connection's commands hold
+     */
+    boolean hurry(long commandBytes) {
+        return share.hurry(commandBytes + share.heldBytes());
     }
 
     /** The expected replies are about to be written, or will not come. */

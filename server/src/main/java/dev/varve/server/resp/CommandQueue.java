@@ -80,9 +80,9 @@ final class CommandQueue {
         return open;
     }
 
-    /** Returns whether the commands and keys take memory of the budget. */
-    boolean holdsMemory() {
-        return share.heldBytes() > 0;
+    /** Returns what the commands and keys take of the budget. */
+    long heldBytes() {
+        return share.heldBytes();
     }
 
     /** Returns whether the transaction has a {@code SELECT}, so that later commands may use another database. */

@@ -211,7 +211,7 @@ final class CommandReader extends Intake {
     private boolean blocksOwnMemory() {
         return state() == State.MEMORY
                 && connection.channel().isWritable() // A client that does not read gets no more.
-                && (backlog.holdsInput() || connection.queue().holdsMemory());
+                && (backlog.holdsInput() || connection.queue().heldBytes() > 0);
     }
 
     private boolean readsSocket() {

@@ -39,6 +39,9 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
     final List<PipedCommand> commands;
     long deadlineNanos;
 
+    /** What the commands hold of the budget for large requests. */
+    private final long argumentBytes;
+
     private boolean awaitsMemory;
 
     /** Read by any thread. */
@@ -49,6 +52,7 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
         this.connection = connection;
         this.commands = commands;
         this.deadlineNanos = deadlineNanos;
+        this.argumentBytes = largeBytes(commands);
     }
 
     /** Submits the commands. */
@@ -105,8 +109,20 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
         RespServer server = connection.server();
         if (valueBytes > server.shareBytes() || (isShared() && valueBytes > BYTES_MAX && !readsOneBitmap())) {
             throw new ServiceException(ServiceException.Kind.TOO_LARGE, server.exceedsShare("the reply", valueBytes));
+        } else if (valueBytes <= freeBytes()) {
+            return 0;
+        } else if (!fitsBesideArguments(valueBytes)) {
+            throw new ServiceException(
+                    ServiceException.Kind.TOO_LARGE,
+                    "the reply of " + valueBytes + " bytes does not fit into memory beside the command's arguments."
+                            + " Read the values with another command, or start the server with a larger --memory");
         }
-        return valueBytes <= freeBytes() ? 0 : valueBytes;
+        return valueBytes;
+    }
+
+    /** May be called from any thread. */
+    final boolean fitsBesideArguments(long replyBytes) {
+        return connection.loop().network().memory().fitsBeside(argumentBytes, Allocator.sizeOf(replyBytes));
     }
 
     /** Returns whether all commands read bits of one string. That is read once, and the replies are short. */
@@ -187,7 +203,7 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
         connection.plans().putBack(commands);
     }
 
-    private void fail(Problem problem) {
+    final void fail(Problem problem) {
         boolean unknown = problem.code() == ErrorCode.OUTCOME_UNKNOWN;
         if (isInFlight()) {
             connection.waits().mark(ClientWaits.Mark.WRITE);
@@ -213,6 +229,15 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
         setAwaitsMemory(false);
         connection.backlog().arrived();
         connection.plans().left();
+    }
+
+    /** Returns what commands hold of the budget for large requests. */
+    static long largeBytes(Iterable<PipedCommand> commands) {
+        long bytes = 0;
+        for (PipedCommand command : commands) {
+            bytes += RequestMemory.isLarge(command.heldBytes) ? command.heldBytes : 0;
+        }
+        return bytes;
     }
 
     /** Frees the memory of commands, with one call for all small ones. */

@@ -436,23 +436,24 @@ final class PlanRunner {
         }
     }
 
-    /** Lets it pass the queue for memory, if this connection holds memory that only its own progress frees. */
+    /**
+     * Lets it pass the queue for memory, if this connection holds memory that only its own progress frees. It fails if
+     * other such connections leave too little.
+     */
     void hurry() {
         Pipeline pipeline = running;
-        if (pipeline != null
-                && connection.backlog().awaitsMemory()
-                && connection.channel().isWritable()
-                && (connection.backlog().holdsInput()
-                        || connection.queue().holdsMemory()
-                        || RequestMemory.isLarge(connection.reader().leaseBytes())
-                        || holdsLarge(pipeline.commands)
-                        || holdsLarge(waiting))) {
-            connection.backlog().hurry();
+        Backlog backlog = connection.backlog();
+        if (pipeline == null || !backlog.awaitsMemory() || !connection.channel().isWritable()) {
+            return;
         }
-    }
-
-    private static boolean holdsLarge(Collection<PipedCommand> commands) {
-        return commands.stream().anyMatch(command -> RequestMemory.isLarge(command.heldBytes));
+        long leaseBytes = connection.reader().leaseBytes();
+        long heldBytes = connection.queue().heldBytes()
+                + (RequestMemory.isLarge(leaseBytes) ? leaseBytes : 0)
+                + Pipeline.largeBytes(pipeline.commands)
+                + Pipeline.largeBytes(waiting);
+        if ((heldBytes > 0 || backlog.holdsInput()) && !backlog.hurry(heldBytes)) {
+            pipeline.fail(Refusals.overloaded("Large commands hold the memory that the reply needs (--memory)."));
+        }
     }
 
     // ---- Time, and the end ----
@@ -473,7 +474,9 @@ final class PlanRunner {
                 leaderless = withoutLeader(waiting);
             }
             hurry();
-            pipeline.tick(now);
+            if (!pipeline.isOver()) {
+                pipeline.tick(now);
+            }
         } else if (!waiting.isEmpty() && !hasRoom()) {
             parkWaiting();
         } else {

@@ -373,8 +373,8 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
             return;
         }
         // Replies that have grown since the last attempt may grow again.
-        long wanted = replyBytesMax > freeBytes() ? 2L * neededBytes : neededBytes;
-        replyBytesMax = (int) Math.min(wanted, connection.server().shareBytes());
+        long doubled = Math.min(2L * neededBytes, connection.server().shareBytes());
+        replyBytesMax = replyBytesMax > freeBytes() && fitsBesideArguments(doubled) ? (int) doubled : neededBytes;
         deadlineNanos = connection.loop().now() + connection.requestNanos();
         withMemory(replyBytesMax, () -> {
             boolean isLarge = Math.max(request().sizeBytes(), neededBytes) > LARGE_BYTES;

@@ -1,0 +1,87 @@
+package dev.varve.server;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.varve.server.resp.RedisSocket;
+import dev.varve.storage.io.Environment;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
+import dev.varve.testkit.Eventually;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Commands keep their arguments while they wait for the memory of their replies. That must not deadlock. */
+@Tag("proof")
+@Timeout(120)
+class ReplyMemoryTest {
+
+    private static final int MIB = 1 << 20;
+
+    /** The requests have room for two of these, but not for three. */
+    private static final String VALUE = "x".repeat(8 * MIB);
+
+    private VarveServer server;
+    private RedisSocket first;
+    private RedisSocket second;
+
+    /** No deadline passes within the test's time. */
+    @BeforeEach
+    void start(@TempDir Path directory) throws IOException {
+        Environment real = Environment.system();
+        server = VarveServer.start(
+                ServerOptions.builder(directory)
+                        .http("127.0.0.1", 0)
+                        .resp(new ClusterSettings.Address("127.0.0.1", 0))
+                        .requestMemoryBytes(32 * MIB)
+                        .timeouts(Timeouts.defaults().withRequest(Duration.ofHours(1)))
+                        .build(),
+                new Environment(real.files(), real.ticker(), real.wallClock(), real.random(), 96 * MIB));
+        int port = Objects.requireNonNull(server.respAddress()).getPort();
+        first = new RedisSocket(port);
+        second = new RedisSocket(port);
+        assertThat(first.call("HSET", "hash", "a", VALUE)).isEqualTo(":1");
+        Accounts.awaitEmpty(server);
+    }
+
+    @AfterEach
+    void stop() throws IOException {
+        first.close();
+        second.close();
+        server.close();
+    }
+
+    @Test
+    void ofTwoCommandsThatWaitForEachOtherOneIsRefusedAndOneSucceeds() throws IOException {
+        first.call("SET", "a", VALUE);
+        first.call("SET", "b", VALUE);
+        Accounts.awaitEmpty(server);
+        Allocator allocator = Accounts.of(server);
+        try (Account work = allocator.open(Purpose.WORK)) {
+            work.await(allocator.sureBytes(Purpose.WORK), () -> {});
+            first.sendAll(List.of(List.of("GETSET", "a", VALUE)));
+            second.sendAll(List.of(List.of("GETSET", "b", VALUE)));
+            Eventually.until("both have their arguments", () -> allocator.usedBytes(Purpose.REQUEST) >= 16 * MIB);
+        }
+        assertThat(List.of(first.reply(), second.reply()))
+                .satisfiesExactlyInAnyOrder(
+                        reply -> assertThat(reply.contains(VALUE)).isTrue(),
+                        reply -> assertThat(reply.substring(0, 9)).isEqualTo("-LOADING "));
+    }
+
+    @Test
+    void aReplyThatCannotFitBesideItsArgumentsGetsAFinalError() throws IOException {
+        assertThat(first.call("EVAL_RO", "return redis.call('hget', KEYS[1], 'a')", "1", "hash", VALUE))
+                .startsWith("-ERR ")
+                .contains("beside the command's arguments", "--memory");
+    }
+}
