@@ -38,12 +38,6 @@ final class RaftSettings {
 
     private static final int RPC_THREADS = 6;
 
-    /**
-     * The places in each of the four queues of a shard's node: half of JRaft's default, since they are allocated at
-     * once. A full queue blocks the node, so they must outlast a link or a flush.
-     */
-    private static final int SHARD_QUEUE = 8192;
-
     /** The root's leader sends so many heartbeats in a round. */
     private static final int ROOT_HEARTBEATS = 10;
 
@@ -87,6 +81,14 @@ final class RaftSettings {
     /** Returns the bytes of entries that are kept in memory for sending. */
     static long recentBytes(long heapBytes) {
         return Math.clamp(heapBytes / 32, 1 << 20, 16 << 20);
+    }
+
+    /**
+     * Returns the places in each of the four queues of a shard's node. A full queue blocks the node, so they should
+     * outlast a link or a flush. But they are allocated at once, and 8,192 places take 1.4 MiB of the heap.
+     */
+    private static int shardQueuePlaces(long heapBytes) {
+        return Integer.highestOneBit(Math.clamp(heapBytes >> 15, 2048, 8192));
     }
 
     /**
@@ -144,6 +146,7 @@ final class RaftSettings {
         all.setRpcProcessorThreadPoolSize(RPC_THREADS);
         // Timers are not shared: see NodeTimers.
         if (parts.transport().shard() != 0) {
+            raft.setDisruptorBufferSize(shardQueuePlaces(parts.heapBytes()));
             setForShard(all, options);
         }
         return all;
@@ -154,7 +157,6 @@ final class RaftSettings {
         shard.setSharedTimerPool(true);
         shard.setSharedStepDownTimer(true);
         shard.setAppendEntriesExecutors(ShardSenders.GROUP);
-        shard.getRaftOptions().setDisruptorBufferSize(SHARD_QUEUE);
         // JRaft's own timer is a little slower than the tick of the node, and sends only what the tick has left out.
         shard.getRaftOptions().setElectionHeartbeatFactor(heartbeatFactor(options, SHARD_HEARTBEATS - 1));
     }

@@ -32,7 +32,8 @@ import java.util.concurrent.Executor;
  * for each other's memory. While they hold some, the other purposes get that much less, unless they hold little.
  *
  * <p>The replicas of shards can need more than the part of small objects. They take the excess from the capacity in the
- * same way. Requests, the reserve and work that runs alone lose nothing, so no limit for a single command falls.
+ * same way. Requests, the reserve and work that runs alone lose nothing, so no limit for a single command falls. But
+ * such work first waits until the node's own work fits into its reserve.
  *
  * <p>Thread-safe. The lock is a leaf: no other code runs under it, so callers may hold any lock.
  */
@@ -93,7 +94,7 @@ public final class Allocator {
         this.clientBytes = capacityBytes - reserveBytes;
         this.requestBytes = clientBytes * 4 / 9;
         this.transferBytes = heap / 16;
-        this.peerBytes = heap / 4;
+        this.peerBytes = heap / 6; // What two other nodes forward without waiting for an answer.
         this.objectBytes = heap / 8;
         this.wakeUps = wakeUps;
     }
@@ -259,18 +260,17 @@ public final class Allocator {
         long excessBytes = replicaExcessBytes();
         boolean besideReplicas = excessBytes == 0 || freeBytes >= excessBytes;
         long littleWorkBytes = sureBytes(Purpose.WORK) / 4;
+        boolean nodeInReserve = usedBytes(Purpose.NODE) <= sureBytes(Purpose.NODE);
         return switch (account.purpose) {
-            case TRANSFER -> inPart || own == 0;
-            // Two thirds take what two other nodes forward without waiting for an answer.
-            case PEER -> own == 0 || (inPart && ((besidePeers && besideReplicas) || own + bytes <= peerBytes / 3 * 2));
+            case TRANSFER, PEER -> inPart || own == 0;
             // Idle connections may hold a little for days, so a request counts as alone beside that.
             case REQUEST ->
                 inHeap && clients <= clientBytes && (own + bytes + peers <= requestBytes || own <= requestBytes / 4);
             case WORK ->
                 inHeap
                         && clients <= clientBytes
-                        && (besidePeers || own <= littleWorkBytes)
-                        && (besideReplicas || own - account.heldBytes <= littleWorkBytes);
+                        && (besidePeers || (nodeInReserve && own <= littleWorkBytes))
+                        && (besideReplicas || (nodeInReserve && own - account.heldBytes <= littleWorkBytes));
             case NODE -> (besidePeers && (besideReplicas || inPart)) || own == account.heldBytes;
         };
     }

@@ -56,21 +56,31 @@ class AllocatorTest {
     @Test
     void theRequestsOfOtherNodesSlowAllOtherWorkButStopNone() {
         holding(Purpose.REQUEST, 10);
-        holding(Purpose.PEER, 30);
-        assertThat(grants(Purpose.PEER, 11 * MIB)).isFalse();
-        assertThat(grants(Purpose.REQUEST, MIB)).isFalse();
+        holding(Purpose.PEER, 20);
+        assertThat(grants(Purpose.PEER, 7 * MIB)).isFalse();
+        assertThat(grants(Purpose.REQUEST, 3 * MIB)).isFalse();
 
         Account node = holding(Purpose.NODE, 48);
-        assertThat(grants(Purpose.NODE, 33 * MIB)).isFalse();
+        assertThat(grants(Purpose.NODE, 43 * MIB)).isFalse();
         Account run = holding(Purpose.WORK, 40);
-        assertThat(grants(Purpose.WORK, MIB)).isFalse();
-        assertThat(grants(Purpose.PEER, MIB)).isFalse();
+        assertThat(grants(Purpose.WORK, 3 * MIB)).isFalse();
+        assertThat(grants(Purpose.PEER, 6 * MIB)).isTrue();
 
         node.close();
-        assertThat(grants(Purpose.PEER, 10 * MIB)).isTrue();
         assertThat(grants(Purpose.WORK, 22 * MIB)).isTrue();
         assertThat(grants(Purpose.NODE, 48 * MIB)).isTrue();
         run.close();
+    }
+
+    @Test
+    void workExceedsTheCapacityOnlyWhileTheNodesOwnWorkFitsIntoItsReserve() {
+        Account entries = holding(Purpose.NODE, 60);
+        holding(Purpose.PEER, 25);
+        waiting(Purpose.WORK, 40, "run");
+        assertThat(served).isEmpty();
+
+        entries.release(12 * MIB);
+        assertThat(served).containsExactly("run");
     }
 
     @Test
@@ -145,7 +155,6 @@ class AllocatorTest {
             assertThat(grants(purpose, 10 * MIB + 1)).isFalse();
         }
         holding(Purpose.PEER, 20);
-        assertThat(grants(Purpose.PEER, 10 * MIB)).isFalse();
 
         entries.release(20 * MIB);
         waiting(Purpose.WORK, 12, "run");
