@@ -277,18 +277,25 @@ final class MergeTarget {
         }
         long asked = ++round;
         PageRequest request = new PageRequest(from.plan(), from.position(), drainsTo());
-        Consumer<Runnable> locked = step -> steps.locked(() -> ifIn(asked, step));
-        steps.later(() -> host.fetch(request, reply -> {
+        steps.later(() -> host.fetch(request, (reply, free) -> {
             if (reply instanceof Page page) {
                 NavigableMap<byte[], PageBuilder.Change> requests = PageWrite.requestsIn(page.changes());
                 long pauseMillis = host.pauseMillis(page.changes().frames().length);
-                Runnable write = () -> received(from, request, page, requests, pauseMillis);
+                Runnable copiedPage = () -> copied(request, page, pauseMillis);
+                Consumer<@Nullable StoreException> reached = failure -> {
+                    if (failure == null && round == asked) {
+                        received(from, page, requests, free, copiedPage);
+                    } else {
+                        free.run();
+                        ifIn(asked, () -> retry(Objects.requireNonNull(failure)));
+                    }
+                };
                 host.reach(
                         page.needs().level(),
                         page.needs().usersRevision(),
-                        failure -> locked.accept(failure == null ? write : () -> retry(failure)));
+                        failure -> steps.locked(() -> reached.accept(failure)));
             } else {
-                locked.accept(() -> missed(from, reply));
+                steps.locked(() -> ifIn(asked, () -> missed(from, reply)));
             }
         }));
     }
@@ -317,15 +324,16 @@ final class MergeTarget {
         pullAfter(RETRY_MILLIS);
     }
 
+    /** @param free releases the memory of the page */
     private void received(
             Intake from,
-            PageRequest request,
             Page page,
             NavigableMap<byte[], PageBuilder.Change> requests,
-            long pause) {
+            Runnable free,
+            Runnable copiedPage) {
         copy.compacted = 0;
-        Runnable copiedPage = () -> copied(request, page, pause);
         if (isSame(from.position(), page.next())) {
+            free.run();
             copiedPage.run();
             return;
         }
@@ -334,16 +342,22 @@ final class MergeTarget {
                 new Intake(from.plan(), true, page.next(), from.copiedBytes() + page.scannedBytes(), from.restarts());
         PageWrite.start(
                 leader,
-                page.changes(),
                 requests,
-                (changes, release) -> {
+                (rows, endClaims) -> {
+                    Runnable release = () -> {
+                        endClaims.run();
+                        free.run();
+                    };
                     if (round == asked && mayWrite()) {
-                        writePage(next, changes, release, copiedPage);
+                        writePage(next, page.changes(), rows, release, copiedPage);
                     } else {
                         release.run();
                     }
                 },
-                failure -> ifIn(asked, () -> retry(failure)));
+                failure -> {
+                    free.run();
+                    ifIn(asked, () -> retry(failure));
+                });
     }
 
     private static boolean isSame(Position one, Position other) {
@@ -352,22 +366,23 @@ final class MergeTarget {
                 && Arrays.equals(one.cursor(), other.cursor());
     }
 
-    private void writePage(Intake next, Slice changes, Runnable release, Runnable then) {
+    private void writePage(Intake next, Slice page, Slice rows, Runnable release, Runnable then) {
         Proposer log = steps.proposer();
+        int bytes = page.frames().length + rows.frames().length;
         try {
-            log.reserve(changes.claim(), changes.frames().length);
+            log.reserve(page.claim(), bytes);
         } catch (StoreException e) {
             release.run();
             retry(e);
             return;
         }
-        write(next, changes::addTo, failure -> {
+        write(next, frames -> PageWrite.addTo(frames, page, rows), failure -> {
             release.run();
             if (failure == null && !hasEnded) {
                 then.run();
             }
         });
-        log.release(changes.frames().length); // The log counts the write by now.
+        log.release(bytes); // The log counts the write by now.
     }
 
     /** Called when the copy has a page. */

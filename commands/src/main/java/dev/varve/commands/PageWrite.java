@@ -37,7 +37,6 @@ final class PageWrite implements Role {
 
     private final ShardLeader leader;
     private final ShardSteps steps;
-    private final Slice page;
     private final BiConsumer<Slice, Runnable> ready;
     private final Consumer<StoreException> failed;
     private final PendingCommand holder;
@@ -50,13 +49,11 @@ final class PageWrite implements Role {
 
     private PageWrite(
             ShardLeader leader,
-            Slice page,
             NavigableMap<byte[], Change> requests,
             BiConsumer<Slice, Runnable> ready,
             Consumer<StoreException> failed) {
         this.leader = leader;
         this.steps = leader.steps;
-        this.page = page;
         this.requests = requests;
         this.ready = ready;
         this.failed = failed;
@@ -80,23 +77,33 @@ final class PageWrite implements Role {
         return frame.keyspace() == Frames.SYSTEM && RequestRecord.isRow(frame.key());
     }
 
+    /** Adds a page to a write, with these rows in place of its request rows. A large value is copied only once. */
+    static FrameEncoder addTo(FrameEncoder write, Slice page, Slice rows) {
+        write.expect(page.frames().length + rows.frames().length);
+        Slice.forEach(ByteBuffer.wrap(page.frames()), frame -> {
+            if (!isRequest(frame)) {
+                Slice.copy(frame, write);
+            }
+        });
+        return rows.addTo(write);
+    }
+
     /**
-     * Begins to translate a page. One of the callbacks runs under the lock, unless the epoch ends before.
+     * Begins to translate the request rows of a page. One of the callbacks runs under the lock, unless the epoch ends before.
      *
      * @param requests see {@link #requestsIn}
-     * @param ready gets the changes for the target's write, and the action that ends the claims
+     * @param ready gets the rows for {@link #addTo}, and the action that ends the claims
      */
     static void start(
             ShardLeader leader,
-            Slice page,
             NavigableMap<byte[], Change> requests,
             BiConsumer<Slice, Runnable> ready,
             Consumer<StoreException> failed) {
         if (requests.isEmpty()) {
-            ready.accept(page, () -> {});
+            ready.accept(Slice.EMPTY, () -> {});
             return;
         }
-        PageWrite write = new PageWrite(leader, page, requests, ready, failed);
+        PageWrite write = new PageWrite(leader, requests, ready, failed);
         write.holder.take(write);
         leader.steps.admission().charge(write.holder);
         leader.steps.waiting().awaitTurn(write.holder);
@@ -179,12 +186,7 @@ final class PageWrite implements Role {
                 rows.put(live.getFirst(), change);
             }
         });
-        FrameEncoder frames = new FrameEncoder(page.frames().length);
-        Slice.forEach(ByteBuffer.wrap(page.frames()), frame -> {
-            if (!isRequest(frame)) {
-                Slice.copy(frame, frames);
-            }
-        });
+        FrameEncoder frames = new FrameEncoder(0);
         rows.forEach((key, change) -> PageBuilder.add(frames, Frames.SYSTEM, key, change));
         return Slice.of(frames, false);
     }

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -39,10 +40,10 @@ final class SimulatedPages implements MergeHost {
     }
 
     @Override
-    public void fetch(PageRequest request, Consumer<PageReply> reply) {
+    public void fetch(PageRequest request, BiConsumer<PageReply, Runnable> reply) {
         cluster.soon(() -> {
             PageReply answer = read(request);
-            cluster.soon(() -> reply.accept(answer));
+            cluster.soon(() -> reply.accept(answer, () -> {}));
         });
     }
 

@@ -31,6 +31,7 @@ public record Slice(byte[] frames, boolean shrinks) {
 
     /** Adds the changes to a client write. */
     public FrameEncoder addTo(FrameEncoder write) {
+        write.expect(frames.length);
         forEach(ByteBuffer.wrap(frames), frame -> copy(frame, write));
         return write;
     }

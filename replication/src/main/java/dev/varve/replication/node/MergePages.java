@@ -24,6 +24,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -129,39 +130,36 @@ final class MergePages implements MergeHost {
 
     // ---- As a target ----
 
+    /** A large page counts as a message of another node until it is written. A merge has only one. */
     @Override
-    public void fetch(PageRequest request, Consumer<PageReply> reply) {
+    public void fetch(PageRequest request, BiConsumer<PageReply, Runnable> reply) {
+        Account received = allocator.open(Purpose.PEER);
         Account memory = allocator.open(Purpose.WORK);
         var _ = peers.tasks()
                 .start(() -> {
                     PageReply answer = ask(request);
-                    if (answer instanceof PageReply.Page page) {
-                        reserveForReceived(memory, page.changes().frames().length);
+                    if (answer instanceof PageReply.Page page && page.changes().frames().length > FREE_BYTES) {
+                        received.adopt(Allocator.sizeOf(page.changes().frames().length));
+                        reserve(memory, page.changes().frames().length);
                     }
                     return answer;
                 })
                 .whenComplete((answer, failure) -> {
+                    if (failure != null) {
+                        received.close();
+                    }
                     // The callback takes the sequencer's lock, and may then read files.
                     Runnable write = () -> {
                         try (memory) {
-                            reply.accept(failure == null ? answer : replyFor(failure));
+                            reply.accept(failure == null ? answer : replyFor(failure), received::close);
                         }
                     };
                     replica.transport().scheduleOnWorker(write, 0);
                     if (memory.heldBytes() > 0) { // The transport of a replica drops its tasks when it closes.
                         timers.schedule(memory::close, PAGE_MILLIS);
+                        timers.schedule(received::close, PAGE_MILLIS);
                     }
                 });
-    }
-
-    /** The page counts as a message of another node while it waits. A merge has only one. */
-    private void reserveForReceived(Account memory, int pageBytes) {
-        try (Account received = allocator.open(Purpose.PEER)) {
-            if (pageBytes > FREE_BYTES) {
-                received.adopt(Allocator.sizeOf(pageBytes));
-                reserve(memory, pageBytes);
-            }
-        }
     }
 
     private PageReply ask(PageRequest request) {

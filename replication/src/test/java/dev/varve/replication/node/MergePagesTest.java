@@ -26,4 +26,15 @@ class MergePagesTest {
         assertThat(read.encode()).isEqualTo(page.encode());
         assertThat(read.changes().addTo(new FrameEncoder(0)).payload()).isEqualTo(frames.payload());
     }
+
+    @Test
+    void aWriteIsNotCopiedForTheFramesBehindALargeValue() {
+        FrameEncoder frames = new FrameEncoder(0).put(true, Frames.USER, new byte[] {1}, new byte[300_000], 0, 0);
+        FrameEncoder write = Slice.of(frames, false).addTo(new FrameEncoder(0));
+        byte[] array = write.payload().array();
+
+        write.put(false, Frames.SYSTEM, new byte[] {2}, new byte[100], 0, 0);
+
+        assertThat(write.payload().array() == array).isTrue();
+    }
 }

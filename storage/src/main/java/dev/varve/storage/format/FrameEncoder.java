@@ -176,10 +176,14 @@ public final class FrameEncoder {
         return all;
     }
 
+    /** Makes room for frames of this size, so that a large write is not copied while it grows. */
+    public void expect(int moreBytes) {
+        reserve(moreBytes < LARGE_BYTES ? moreBytes : moreBytes + ROWS_BYTES);
+    }
+
     private void reserve(int more) {
         int needed = Math.addExact(bytes.position(), more);
         if (needed > bytes.capacity()) {
-
             long step = bytes.capacity() < LARGE_BYTES ? bytes.capacity() : bytes.capacity() / 8;
             ByteBuffer larger = allocate(
                     Math.max(needed, (int) Math.min(Integer.MAX_VALUE - 16 - SPARE_BYTES, bytes.capacity() + step)));
