@@ -309,9 +309,16 @@ abstract class RunMemory extends RunBudget {
         long bytes = Math.min(Allocator.sizeOf(arrays), allocator.sureBytes(Purpose.WORK))
                 + Math.max(0, scratchBytes - encodedBytes);
         if (!memory.tryCharge(Objects.requireNonNull(command.valueShare), bytes)) {
-            StoreException refusal = WorkRefusal.failure(allocator, bytes, 2 * Allocator.sizeOf(command.sizeBytes));
+            StoreException refusal = WorkRefusal.failure(allocator, bytes, requestBytes());
             throw refusal == null ? stop(Wait.MEMORY) : abort(refusal);
         }
+    }
+
+    /** Returns what the request of a script holds: its arguments twice, and the memory for its reply. */
+    private long requestBytes() {
+        int resultBytes = command.command.resultBytesMax();
+        return 2 * Allocator.sizeOf(command.sizeBytes)
+                + (resultBytes == Integer.MAX_VALUE ? 0 : Allocator.sizeOf(resultBytes));
     }
 
     private static StoreException tooLarge(long bytesMax) {

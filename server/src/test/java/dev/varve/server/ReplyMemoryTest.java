@@ -19,6 +19,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Commands keep their arguments while they wait for the memory of their replies. That must not deadlock. */
 @Tag("proof")
@@ -83,5 +85,18 @@ class ReplyMemoryTest {
         assertThat(first.call("EVAL_RO", "return redis.call('hget', KEYS[1], 'a')", "1", "hash", VALUE))
                 .startsWith("-ERR ")
                 .contains("beside the command's arguments", "--memory");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"EVAL", "EVAL_RO"})
+    void aLoneScriptIsNeverToldToTryAgain(String command) throws IOException {
+        String script = "return #ARGV[1] .. redis.call('hget', KEYS[1], 'a')";
+        for (int bytes = MIB - 100; bytes < 8 * MIB; bytes += MIB) {
+            Accounts.awaitEmpty(server);
+            String reply = first.call(command, script, "1", "hash", VALUE.substring(0, bytes));
+            assertThat(reply.contains(VALUE) ? "" : reply)
+                    .as("the error for an argument of %d bytes", bytes)
+                    .matches("|-ERR .*--memory.*");
+        }
     }
 }

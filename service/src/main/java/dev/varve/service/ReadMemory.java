@@ -75,10 +75,10 @@ final class ReadMemory {
      * reply has it. The distinct arrays fit into the allocator's sure part, so only a script can need more.
      *
      * @param partsBytes the values or parts from which the answer is joined
-     * @param answerBytes the memory that the request holds for its answer
+     * @param requestBytes the memory that the request holds for its arguments and its answer
      * @throws StoreException if the read may not wait
      */
-    boolean tryHold(long partsBytes, long answerBytes) {
+    boolean tryHold(long partsBytes, long requestBytes) {
         long arrayBytes = partsBytes + paddingBytes + Allocator.sizeOf(Math.max(rowBytes, storedBytes));
         if (arrayBytes + scratchBytes < Allocator.LARGE_BYTES) {
             return true;
@@ -88,7 +88,7 @@ final class ReadMemory {
         if (account.tryHold(bytes)) {
             return true;
         }
-        StoreException failure = WorkRefusal.failure(allocator, bytes, answerBytes);
+        StoreException failure = WorkRefusal.failure(allocator, bytes, requestBytes);
         if (failure != null) {
             throw failure;
         }

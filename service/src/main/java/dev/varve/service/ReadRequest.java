@@ -46,6 +46,11 @@ public interface ReadRequest {
     /** Releases the memory that this request holds, and goes on when so many bytes are reserved for it. */
     void withMemory(long bytes, Runnable then);
 
+    /** The memory that this request holds for its arguments and its answer; 0 if unknown. From any thread. */
+    default long heldBytes() {
+        return 0;
+    }
+
     /**
      * Returns whether the front end would rather stream a chunked string. The read then fails as {@code TOO_LARGE} if
      * it would assemble more than {@link #ASSEMBLED_BYTES_MAX} of such a string. From any thread.

@@ -551,7 +551,7 @@ final class ReadView implements KeyView, ReadCosts, KeyRows.Owner {
         long partsBytes = heldBytes == 0 ? 0 : Math.max(valueBytes, heldBytes);
         if (charges
                 && (memory != null || partsBytes >= Allocator.LARGE_BYTES)
-                && !memory().tryHold(partsBytes, bytes())) {
+                && !memory().tryHold(partsBytes, Math.max(Allocator.sizeOf(bytes()), reading.heldBytes()))) {
             throw new Stop(Need.WORK_MEMORY);
         }
     }

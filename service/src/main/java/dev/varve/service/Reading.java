@@ -465,6 +465,11 @@ public class Reading implements ReadRequest {
     }
 
     @Override
+    public long heldBytes() {
+        return request.heldBytes();
+    }
+
+    @Override
     public boolean downloads() {
         return request.downloads();
     }

@@ -42,6 +42,8 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
     /** What the commands hold of the budget for large requests. */
     private final long argumentBytes;
 
+    private volatile long replyBytes;
+
     private boolean awaitsMemory;
 
     /** Read by any thread. */
@@ -136,11 +138,17 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
     @Override
     public final void withMemory(long bytes, Runnable then) {
         setAwaitsMemory(true);
-        connection.backlog().expect(Allocator.sizeOf(bytes), () -> {
+        replyBytes = Allocator.sizeOf(bytes);
+        connection.backlog().expect(replyBytes, () -> {
             setAwaitsMemory(false);
             then.run();
         });
         connection.plans().hurry();
+    }
+
+    @Override
+    public final long heldBytes() {
+        return argumentBytes + replyBytes;
     }
 
     private void setAwaitsMemory(boolean waits) {
