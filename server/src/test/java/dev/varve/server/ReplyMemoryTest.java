@@ -1,5 +1,6 @@
 package dev.varve.server;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.server.resp.RedisSocket;
@@ -22,7 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Commands keep their arguments while they wait for the memory of their replies. That must not deadlock. */
+/** Commands keep their arguments while they wait for the memory of their replies, or for {@code EXEC}. */
 @Tag("proof")
 @Timeout(120)
 class ReplyMemoryTest {
@@ -98,5 +99,23 @@ class ReplyMemoryTest {
                     .as("the error for an argument of %d bytes", bytes)
                     .matches("|-ERR .*--memory.*");
         }
+    }
+
+    @Test
+    void aTransactionKeepsTheMemoryOfItsCommandFromARequestThatWaits() throws IOException {
+        Allocator allocator = Accounts.of(server);
+        try (Account others = allocator.open(Purpose.REQUEST);
+                Account waiting = allocator.open(Purpose.REQUEST)) {
+            others.charge(9 * MIB);
+            first.call("MULTI");
+            first.write(("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$" + VALUE.length() + "\r\n").getBytes(ISO_8859_1));
+            Eventually.until("the command has its memory", () -> allocator.usedBytes(Purpose.REQUEST) >= 17 * MIB);
+            waiting.await(9 * MIB, () -> {});
+
+            first.write((VALUE + "\r\n").getBytes(ISO_8859_1));
+
+            assertThat(first.reply()).isEqualTo("+QUEUED");
+        }
+        first.call("EXEC");
     }
 }

@@ -148,10 +148,14 @@ final class CommandQueue {
         if (memoryBytes <= FREE_BYTES) {
             return;
         }
-        connection.reader().releaseLease(); // The arguments are counted here from now on.
+        // The arguments are counted here from now on. A request that waits must not get their memory in between.
+        share.takeFrom(connection.reader());
+        connection.reader().releaseLease();
         String tooLarge = connection.server().tooLarge("the transaction", true, sizeBytes, memoryBytes);
-        long partBytes = connection.loop().network().memory().partBytes();
-        if (tooLarge != null || !share.tryHold(Math.min(memoryBytes + extraBytes, partBytes), true)) {
+        long bytes = Math.min(
+                memoryBytes + extraBytes, connection.loop().network().memory().partBytes());
+        share.reduce(bytes);
+        if (tooLarge != null || !share.tryHold(bytes, true)) {
             giveUp(PREVIOUS_ERRORS);
             throw new CommandException(tooLarge != null ? tooLarge : RespServer.noMemory("the transaction"));
         }

@@ -72,7 +72,7 @@ public final class RedisSocket implements AutoCloseable {
         return replies;
     }
 
-    void write(byte[] bytes) throws IOException {
+    public void write(byte[] bytes) throws IOException {
         socket.getOutputStream().write(bytes);
     }
 
