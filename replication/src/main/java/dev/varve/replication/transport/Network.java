@@ -90,6 +90,7 @@ final class Network {
             Ticker ticker,
             Allocator allocator) {
         this.allocator = allocator;
+        allocator.expectPeers();
         this.identity = identity;
         this.security = security;
         this.addresses = addresses;

@@ -29,7 +29,8 @@ import java.util.concurrent.Executor;
  * And the node's own work always goes on: its first account is served even beyond the capacity.
  *
  * <p>The requests of other nodes have no part of the capacity, since two nodes that forward to each other would wait
- * for each other's memory. While they hold some, the other purposes get that much less, unless they hold little.
+ * for each other's memory. While they hold some, the other purposes get that much less, unless they hold little. And
+ * in a cluster, work runs beside other large work only if that leaves room for such requests and for the reserve.
  *
  * <p>The replicas of shards can need more than the part of small objects. They take the excess from the capacity in the
  * same way. Requests, the reserve and work that runs alone lose nothing, so no limit for a single command falls. But
@@ -72,6 +73,9 @@ public final class Allocator {
 
     @GuardedBy("this")
     private int shardReplicas;
+
+    @GuardedBy("this")
+    private boolean hasPeers;
 
     @GuardedBy("this")
     private final long[] held = new long[URGENT_FIRST.size()];
@@ -149,6 +153,11 @@ public final class Allocator {
     /** Returns whether an account of a purpose waits. */
     public synchronized boolean isWanted(Purpose purpose) {
         return waiting.stream().anyMatch(account -> account.purpose == purpose);
+    }
+
+    /** Leaves room for the requests of other nodes from now on, also while there are none. */
+    public synchronized void expectPeers() {
+        hasPeers = true;
     }
 
     /** Leaves room for a replica of a shard, until {@link #removeReplica}. */
@@ -257,8 +266,8 @@ public final class Allocator {
         long peers = usedBytes(Purpose.PEER);
         long freeBytes = capacityBytes - clients - usedBytes(Purpose.NODE) - peers;
         boolean besidePeers = freeBytes >= 0;
-        long excessBytes = replicaExcessBytes();
-        boolean besideReplicas = excessBytes == 0 || freeBytes >= excessBytes;
+        long keptBytes = replicaExcessBytes() + unclaimedBytes();
+        boolean besideReplicas = keptBytes == 0 || freeBytes >= keptBytes;
         long littleWorkBytes = sureBytes(Purpose.WORK) / 4;
         boolean nodeInReserve = usedBytes(Purpose.NODE) <= sureBytes(Purpose.NODE);
         return switch (account.purpose) {
@@ -273,6 +282,15 @@ public final class Allocator {
                         && (besideReplicas || (nodeInReserve && own - account.heldBytes <= littleWorkBytes));
             case NODE -> (besidePeers && (besideReplicas || inPart)) || own == account.heldBytes;
         };
+    }
+
+    /** Returns what other nodes and Raft can still take at any moment, however full the node is. */
+    @GuardedBy("this")
+    private long unclaimedBytes() {
+        return hasPeers
+                ? Math.max(0, peerBytes - usedBytes(Purpose.PEER))
+                        + Math.max(0, sureBytes(Purpose.NODE) - usedBytes(Purpose.NODE))
+                : 0;
     }
 
     /** Returns what the root and the replicas of shards need beyond the part of small objects. */

@@ -83,6 +83,20 @@ class AllocatorTest {
         assertThat(served).containsExactly("run");
     }
 
+    /** The reserve and the part of other nodes leave 45 MiB of the capacity. */
+    @Test
+    void inAClusterASecondRunLeavesRoomForWhatCannotBeRefused() {
+        allocator.expectPeers();
+        assertThat(grants(Purpose.WORK, 72 * MIB)).isTrue();
+        holding(Purpose.WORK, 30);
+        assertThat(grants(Purpose.WORK, 15 * MIB)).isTrue();
+        assertThat(grants(Purpose.WORK, 16 * MIB)).isFalse();
+
+        holding(Purpose.PEER, 20);
+        holding(Purpose.NODE, 40);
+        assertThat(grants(Purpose.WORK, 15 * MIB)).isTrue();
+    }
+
     @Test
     void aRefusalNamesTheWholeNeedAndWhetherAWaitCanHelp() {
         holding(Purpose.WORK, 40);
