@@ -23,7 +23,8 @@ import org.jspecify.annotations.Nullable;
  * it keeps no ordinary write waiting. If that budget has too little, the command waits for all of it.
  *
  * <p>A spanning write may hold the whole budget in its home, and the same node may lead its participants. So these may
- * overdraw the budget by the copies of one write's slices, unless a command waits for memory.
+ * overdraw the budget by the copies of one write's slices. Their reads do not if a command waits for memory. Their
+ * writes do even then, since that command may wait for a home that waits for them.
  *
  * <p>The budgets decide whose turn it is. A command that needs a large amount also has an account of the node's
  * allocator. If that refuses, the command drops its values too, and waits for its turn and then for the exact amount.
@@ -126,12 +127,23 @@ final class ValueMemory {
      * Lets a participant hold at least so many bytes. Returns false if there are none. The bytes have arrived already,
      * and the home may hold all that the allocator has, so only the budget can refuse them.
      */
-    boolean tryHold(Share share, long bytes) {
-        boolean holds = tryTakeTurn(share, bytes, false);
-        if (holds) {
-            adopt(share, bytes);
+    boolean tryHold(Share share, long wanted) {
+        long bytes = Math.min(wanted, commandBytesMax);
+        synchronized (node) {
+            if (bytes > Math.max(FREE_BYTES, share.bytes)) {
+                if (share.ended || !tryOverdraw(share, bytes)) {
+                    return false;
+                }
+                share.bytes = bytes;
+            }
+            adopt(share, wanted);
+            return true;
         }
-        return holds;
+    }
+
+    @GuardedBy("node")
+    private boolean tryOverdraw(Share share, long bytes) {
+        return budget.tryOverdraw(share.tenant, bytes - share.bytes, OVERDRAFT_FACTOR * commandBytesMax);
     }
 
     private void adopt(Share share, long bytes) {
@@ -237,7 +249,7 @@ final class ValueMemory {
             return large.tryOverdraw(share.tenant, bytes - share.bytes, 0);
         } else if (bytes <= commandBytesMax) {
             return (share.overdraws && budget.waiting() == 0)
-                    ? budget.tryOverdraw(share.tenant, bytes - share.bytes, OVERDRAFT_FACTOR * commandBytesMax)
+                    ? tryOverdraw(share, bytes)
                     : budget.tryTake(share.tenant, bytes - share.bytes);
         } else if (large.tryTake(share.tenant, bytes)) {
             shrink(share, 0);

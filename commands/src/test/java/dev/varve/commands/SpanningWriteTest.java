@@ -18,6 +18,7 @@ import dev.varve.commands.shards.RemoteKeys;
 import dev.varve.commands.shards.ShardReply;
 import dev.varve.commands.shards.ShardRequest;
 import dev.varve.commands.shards.WrongShard;
+import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
@@ -455,6 +456,21 @@ class SpanningWriteTest {
         locks.close();
 
         assertThat(await(waiting).committed).isPositive();
+    }
+
+    /** On nodes that each have a home and commands that wait for it, no write would end otherwise. */
+    @Test
+    void aParticipantTakesItsChangesWhileACommandWaitsForMemory() {
+        onOneNode(1L << 30);
+        FairBudget values = Objects.requireNonNull(cluster.memory).values;
+        List<FairBudget.Waiter> waiters = new ArrayList<>();
+        cluster.dropped = (_, request) -> request instanceof ShardRequest.Prepare
+                && waiters.isEmpty()
+                && !waiters.add(values.await(Tenant.ANONYMOUS, values.capacity() + 1, () -> {}));
+
+        assertThat(write(puts("a").put(bytes("q"), new byte[4000])).failure).isNull();
+
+        assertThat(values.cancel(waiters.getFirst())).isTrue();
     }
 
     @Test
