@@ -55,8 +55,11 @@ public final class ServeCommand implements Callable<Integer> {
     /** The JVM's own memory. With the heap, it has to fit into the five eighths that store and requests leave. */
     private static final long JVM_BYTES = 64 << 20;
 
-    /** The JVM's own memory in a busy node with shards: classes, compiled code, the compiler, and stacks. */
+    /** The JVM's own memory in a busy server: classes, compiled code, the compiler, and stacks. */
     private static final long JVM_BYTES_MAX = 128 << 20;
+
+    /** The same in a node of a cluster. Shards can be enabled at any time, and each replica has threads of its own. */
+    private static final long NODE_JVM_BYTES_MAX = 200 << 20;
 
     private static final long LEAST_STORE_BYTES = 16 << 20;
 
@@ -612,16 +615,17 @@ public final class ServeCommand implements Callable<Integer> {
                             : "."));
         }
         builder.requestMemoryBytes(Math.max(bytes / 8, largest));
-        return storeOf(bytes, store);
+        return storeOf(bytes, raft != null, store);
     }
 
     /**
      * Gives the store a quarter of the memory. The JVM's own memory does not shrink with a small budget, so the cache
      * and the memtables then get three quarters of what it leaves. The rest of that is for filters.
      */
-    static StoreOptions storeOf(long memoryBytes, StoreOptions store) {
+    static StoreOptions storeOf(long memoryBytes, boolean inCluster, StoreOptions store) {
         long shareBytes = memoryBytes / 4;
-        long leftBytes = Math.max(LEAST_STORE_BYTES, (memoryBytes / 8 * 5 - JVM_BYTES_MAX) / 4 * 3);
+        long jvmBytes = inCluster ? NODE_JVM_BYTES_MAX : JVM_BYTES_MAX;
+        long leftBytes = Math.max(LEAST_STORE_BYTES, (memoryBytes / 8 * 5 - jvmBytes) / 4 * 3);
         return store.withMemory(Math.min(shareBytes, leftBytes))
                 .withMaxPendingBytes(store.withMemory(shareBytes).maxPendingBytes());
     }

@@ -26,11 +26,19 @@ class DefaultMemoryTest {
     @ParameterizedTest
     @CsvSource({"64, 8, 2, 2", "192, 8, 2, 6", "256, 12, 3, 8", "448, 56, 14, 14", "512, 64, 16, 16"})
     void theStoreOfASmallBudgetLeavesRoomForTheJvm(long budget, long cache, long memtable, long pending) {
-        StoreOptions store = ServeCommand.storeOf(budget * MIB, StoreOptions.defaults());
+        StoreOptions store = ServeCommand.storeOf(budget * MIB, false, StoreOptions.defaults());
 
         assertThat(store.cacheBytes()).isEqualTo(cache * MIB);
         assertThat(store.memtableBytes()).isEqualTo(memtable * MIB);
         assertThat(store.maxPendingBytes()).isEqualTo(pending * MIB);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"256, 8", "384, 15", "512, 45", "704, 94"})
+    void theStoreOfANodeLeavesRoomForTheThreadsOfShards(long budget, long cache) {
+        assertThat(ServeCommand.storeOf(budget * MIB, true, StoreOptions.defaults())
+                        .cacheBytes())
+                .isEqualTo(cache * MIB);
     }
 
     private static long cacheMebibytes(DefaultMemory memory) {

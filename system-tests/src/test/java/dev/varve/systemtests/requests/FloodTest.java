@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
  * group, each client must succeed in the end, and the small requests of another user must go on. Idle clients block,
  * subscribe and watch meanwhile. The test prints the highest anonymous memory of each node for each row.
  *
- * <p>Without properties, it sends the rows that have ever failed to one server with 512 MiB.
+ * <p>Without properties, it sends some rows that have failed before to one server with 512 MiB.
  *
  * <ul>
  *   <li>{@code -Dvarve.flood.rows=REGEX} takes the rows that begin with a match, and {@code .} takes all. The mixes are
