@@ -89,7 +89,8 @@ final class PageWrite implements Role {
     }
 
     /**
-     * Begins to translate the request rows of a page. One of the callbacks runs under the lock, unless the epoch ends before.
+     * Begins to translate the request rows of a page. One of the callbacks runs under the lock, unless the epoch ends
+     * before.
      *
      * @param requests see {@link #requestsIn}
      * @param ready gets the rows for {@link #addTo}, and the action that ends the claims

@@ -11,7 +11,7 @@ public interface MergeHost {
     /**
      * Asks the replicas of the source in turn, until one of them has the page.
      *
-     * @param reply also gets the action that releases the memory of a page.
+     * @param reply also gets the action that releases the memory of a page
      */
     void fetch(PageRequest request, BiConsumer<PageReply, Runnable> reply);
 
