@@ -350,7 +350,7 @@ class MergeTest {
                 shards.host("n1").timers(),
                 new ByteRate(Ticker.system(), 1));
         PageRequest beforeTheLog = new PageRequest(plan(1, LOWER, UPPER), new Intake.Position(1, 0, new byte[0]), 0);
-        assertThat(HostedShards.<PageReply>result(done -> pages.fetch(beforeTheLog, done)))
+        assertThat(HostedShards.<PageReply>result(done -> pages.fetch(beforeTheLog, (reply, _) -> done.accept(reply))))
                 .isInstanceOf(PageReply.Compacted.class);
 
         List<String> members = shards.report("n1", LOWER).voters();
