@@ -35,6 +35,6 @@ class MergePagesTest {
 
         write.put(false, Frames.SYSTEM, new byte[] {2}, new byte[100], 0, 0);
 
-        assertThat(write.payload().array() == array).isTrue();
+        assertThat(write.payload().array()).isSameAs(array);
     }
 }
