@@ -138,9 +138,9 @@ class CollectionTest {
                 }
             }
             long data = KEYS * (VALUE_BYTES + 40L);
-            // On top come a spare segment, the one that is written to, the slack of the debt, and what a pass writes
-            // before it drops.
-            assertThat(most).isLessThan(data * 16 / 10 + 12L * OPTIONS.segmentBytes());
+            // On a disk with room, the files may reach twice the data before a pass ends: see CollectionPass. On top
+            // come a spare segment, the one that is written to, and the slack of the debt.
+            assertThat(most).isLessThan(data * 2 + 12L * OPTIONS.segmentBytes());
             assertThat(store.stats().spaceDelayNanos())
                     .as("nobody else waits for it")
                     .isPositive();
