@@ -193,8 +193,8 @@ final class Flood {
     private List<String> prefixes(int owner) {
         int shards = form.way() == Way.ACROSS_SHARDS ? 3 : 1;
         return IntStream.range(0, shards)
-                .mapToObj(i -> "%s%d/%d/%d/%s/%d/"
-                        .formatted(PREFIX, (owner + number + i) % 3, number, shards, data, owner))
+                .mapToObj(i ->
+                        "%s%d/%d/%d/%s/%d/".formatted(PREFIX, (owner + number + i) % 3, number, shards, data, owner))
                 .toList();
     }
 
