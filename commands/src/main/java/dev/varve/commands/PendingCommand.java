@@ -260,7 +260,7 @@ final class PendingCommand implements WriteCallback {
     void take(Role part) {
         role = part;
         valueShare = valueShare == null ? new ValueMemory.Share(tenant()) : valueShare;
-        valueShare.overdraws = part.servesAttempt();
+        valueShare.isParticipant = part.servesAttempt();
     }
 
     /** See {@link Role#keepsKeys} and {@link WriteView#dropRows}. */

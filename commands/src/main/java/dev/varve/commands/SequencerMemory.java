@@ -28,6 +28,9 @@ public final class SequencerMemory {
 
     private static final int LARGE_DIVISOR = 3;
 
+    /** The participants of one write together hold less than so many times the most of one command. */
+    private static final int PARTICIPANT_FACTOR = 2;
+
     /** The newest requests of so many slots stay in memory. Each takes about 300 bytes. */
     private static final int SLOTS_KNOWN = 1 << 14;
 
@@ -55,6 +58,12 @@ public final class SequencerMemory {
 
     /** For all large scripts and transactions, and values above 8 MiB. A single script may take all of it. */
     final FairBudget large;
+
+    /**
+     * For what participants read and write. Nobody waits for it, since a home that waits for them may hold all of
+     * {@link #values}.
+     */
+    final FairBudget participants;
 
     final LockMemory lockMemory;
 
@@ -103,6 +112,7 @@ public final class SequencerMemory {
         long bytesMax = Math.min(limits.maxBytes(), state.heapBytes() / 8);
         long capacity = Math.max(Math.min(valueBytes, bytesMax), commandBytesMax);
         this.values = new FairBudget(capacity, capacity / 4);
+        this.participants = new FairBudget(Math.max(capacity, PARTICIPANT_FACTOR * commandBytesMax), capacity / 4);
         long spareBytes = state.heapBytes() - REQUEST_COPIES * writeBytes;
         long largeValueBytes =
                 state.limits().hasLargeValues() ? 2L * state.limits().usedBytesMax() : 0;
@@ -110,8 +120,8 @@ public final class SequencerMemory {
                 new FairBudget(Math.clamp(spareBytes / LARGE_DIVISOR, largeValueBytes, ValueMemory.LARGE_BYTES_MAX), 0);
         this.lockMemory = LockMemory.ofHeap(state.heapBytes());
         this.allocator = state.allocator();
-        this.homeKeys = keyBudget(lockMemory.bytesMax()).chargeTo(allocator, Purpose.WORK);
-        this.lockedKeys = keyBudget(lockMemory.bytesMax()).chargeTo(allocator, Purpose.WORK);
+        this.homeKeys = keyBudget(lockMemory.bytesMax()).chargeTo(allocator, Purpose.LOCK);
+        this.lockedKeys = keyBudget(lockMemory.bytesMax()).chargeTo(allocator, Purpose.LOCK);
     }
 
     /** The largest command fits beside some small ones. */
@@ -121,12 +131,12 @@ public final class SequencerMemory {
 
     /** Returns the bytes of the commands in flight and of their values, in all sequencers. */
     public long usedBytes() {
-        return bytes.used() + values.used() + large.used() + keyBytes();
+        return bytes.used() + valueBytes();
     }
 
-    /** Returns the memory of the keys that are locked for commands across shards. */
-    long keyBytes() {
-        return homeKeys.used() + lockedKeys.used();
+    /** Returns the memory of values, and of the keys that are locked for commands across shards. */
+    long valueBytes() {
+        return values.used() + large.used() + participants.used() + homeKeys.used() + lockedKeys.used();
     }
 
     void join(Consumer<Progress.Runs> sequencer) {

@@ -22,9 +22,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A script or transaction that outgrows this memory moves to a second budget, which follows the size of the heap. So
  * it keeps no ordinary write waiting. If that budget has too little, the command waits for all of it.
  *
- * <p>A spanning write may hold the whole budget in its home, and the same node may lead its participants. So these may
- * overdraw the budget by the copies of one write's slices. Their reads do not if a command waits for memory. Their
- * writes do even then, since that command may wait for a home that waits for them.
+ * <p>A spanning write may hold the whole budget in its home, and the same node may lead its participants. So these have
+ * a third budget. They never wait for it, and keep no other command waiting.
  *
  * <p>The budgets decide whose turn it is. A command that needs a large amount also has an account of the node's
  * allocator. If that refuses, the command drops its values too, and waits for its turn and then for the exact amount.
@@ -39,9 +38,6 @@ final class ValueMemory {
 
     /** A value that was read is usually written again, with the copies of the log. */
     private static final int FIRST_WAIT_FACTOR = 2 + PendingCommand.LOG_COPIES;
-
-    /** The participants of one write together hold less than so many times the most of one command. */
-    private static final int OVERDRAFT_FACTOR = 2;
 
     /** Other writes wait while a large write is applied, and that takes longer with each key. */
     static final long LARGE_BYTES_MAX = 1L << 30;
@@ -79,7 +75,7 @@ final class ValueMemory {
         private boolean isLarge;
 
         /** See {@link Role#servesAttempt}. Set before the command takes memory in its role. */
-        boolean overdraws;
+        boolean isParticipant;
 
         /** A slow run may go on after its command was answered. */
         private boolean ended;
@@ -128,10 +124,10 @@ final class ValueMemory {
      * and the home may hold all that the allocator has, so only the budget can refuse them.
      */
     boolean tryHold(Share share, long wanted) {
-        long bytes = Math.min(wanted, commandBytesMax);
+        long bytes = Math.min(wanted, node.participants.capacity());
         synchronized (node) {
             if (bytes > Math.max(FREE_BYTES, share.bytes)) {
-                if (share.ended || !tryOverdraw(share, bytes)) {
+                if (share.ended || !tryTake(share, bytes)) {
                     return false;
                 }
                 share.bytes = bytes;
@@ -139,11 +135,6 @@ final class ValueMemory {
             adopt(share, wanted);
             return true;
         }
-    }
-
-    @GuardedBy("node")
-    private boolean tryOverdraw(Share share, long bytes) {
-        return budget.tryOverdraw(share.tenant, bytes - share.bytes, OVERDRAFT_FACTOR * commandBytesMax);
     }
 
     private void adopt(Share share, long bytes) {
@@ -214,7 +205,7 @@ final class ValueMemory {
     void charge(Share share, long bytes) {
         synchronized (node) {
             share.bytes = Math.min(bytes, commandBytesMax);
-            budget.charge(share.tenant, share.bytes);
+            budgetOf(share).charge(share.tenant, share.bytes);
             adopt(share, bytes);
         }
     }
@@ -225,7 +216,7 @@ final class ValueMemory {
      * @param mayBeLarge whether the command may use the budget of large runs
      */
     boolean tryTakeTurn(Share share, long wanted, boolean mayBeLarge) {
-        long bytes = Math.min(wanted, mayBeLarge ? runBytesMax() : commandBytesMax);
+        long bytes = Math.min(wanted, mayBeLarge && !share.isParticipant ? runBytesMax() : commandBytesMax);
         if (bytes <= FREE_BYTES) {
             return true;
         }
@@ -247,10 +238,8 @@ final class ValueMemory {
     private boolean tryTake(Share share, long bytes) {
         if (share.isLarge) { // Waiting commands must not stop a run that has begun.
             return large.tryOverdraw(share.tenant, bytes - share.bytes, 0);
-        } else if (bytes <= commandBytesMax) {
-            return (share.overdraws && budget.waiting() == 0)
-                    ? tryOverdraw(share, bytes)
-                    : budget.tryTake(share.tenant, bytes - share.bytes);
+        } else if (bytes <= commandBytesMax || share.isParticipant) {
+            return budgetOf(share).tryTake(share.tenant, bytes - share.bytes);
         } else if (large.tryTake(share.tenant, bytes)) {
             shrink(share, 0);
             share.isLarge = true;
@@ -259,6 +248,9 @@ final class ValueMemory {
     }
 
     private FairBudget budgetOf(Share share) {
+        if (share.isParticipant) {
+            return node.participants;
+        }
         return share.isLarge ? large : budget;
     }
 
@@ -372,7 +364,7 @@ final class ValueMemory {
     }
 
     long usedBytes() {
-        return budget.used() + large.used() + node.keyBytes();
+        return node.valueBytes();
     }
 
     @GuardedBy("node")

@@ -473,6 +473,24 @@ class SpanningWriteTest {
         assertThat(values.cancel(waiters.getFirst())).isTrue();
     }
 
+    /** Otherwise a command that needs the whole budget would wait until no write across shards is under way. */
+    @Test
+    void aParticipantLeavesTheMemoryForValuesToOtherCommands() {
+        onOneNode(1L << 30);
+        SequencerMemory memory = Objects.requireNonNull(cluster.memory);
+        List<Long> ofParticipants = new ArrayList<>();
+        List<Long> ofOthers = new ArrayList<>();
+        cluster.dropped =
+                (_, request) -> (request instanceof ShardRequest.Prepare || request instanceof ShardRequest.Finish)
+                        && !(ofParticipants.add(memory.participants.used()) && ofOthers.add(memory.values.used()));
+
+        assertThat(write(puts("a").put(bytes("q"), new byte[40_000])).failure).isNull();
+        cluster.runFor(100);
+
+        assertThat(ofParticipants.getLast()).isGreaterThan(40_000);
+        assertThat(ofOthers.getLast()).isLessThanOrEqualTo(ofOthers.getFirst());
+    }
+
     @Test
     void theNextLeaderCountsTheKeysOfAPreparedRow() {
         cluster.dropped =

@@ -30,7 +30,7 @@ import java.util.concurrent.Executor;
  *
  * <p>The requests of other nodes have no part of the capacity, since two nodes that forward to each other would wait
  * for each other's memory. While they hold some, the other purposes get that much less, unless they hold little. And
- * in a cluster, work runs beside other large work only if that leaves room for such requests and for the reserve.
+ * in a cluster, a request or work begins beside another large one only if that leaves room for what cannot be refused.
  *
  * <p>The replicas of shards can need more than the part of small objects. They take the excess from the capacity in the
  * same way. Requests, the reserve and work that runs alone lose nothing, so no limit for a single command falls. But
@@ -125,7 +125,7 @@ public final class Allocator {
             case TRANSFER -> transferBytes;
             case REQUEST -> requestBytes;
             case PEER -> peerBytes;
-            case WORK -> clientBytes - requestBytes;
+            case LOCK, WORK -> clientBytes - requestBytes;
             case NODE -> capacityBytes - clientBytes;
         };
     }
@@ -182,7 +182,8 @@ public final class Allocator {
         account.used = true;
         synchronized (this) {
             long more = Math.max(0, bytes - account.creditBytes);
-            if (account.closed || (more > 0 && !(fits(account, more) && (passes || !hasQueue(account.purpose))))) {
+            if (account.closed
+                    || (more > 0 && !(fits(account, more, passes) && (passes || !hasQueue(account.purpose))))) {
                 return false;
             }
             account.creditBytes -= bytes - more;
@@ -254,16 +255,21 @@ public final class Allocator {
     // ---- The rules ----
 
     private long bytesMax(Purpose purpose) {
-        return purpose == Purpose.REQUEST || purpose == Purpose.WORK ? clientBytes : UNLIMITED_BYTES;
+        return switch (purpose) {
+            case REQUEST, LOCK, WORK -> clientBytes;
+            case TRANSFER, PEER, NODE -> UNLIMITED_BYTES;
+        };
     }
 
+    /** @param hasBegun whether the bytes are for a request that holds some already, and so cannot wait */
     @GuardedBy("this")
-    private boolean fits(Account account, long bytes) {
+    private boolean fits(Account account, long bytes, boolean hasBegun) {
         long own = usedBytes(account.purpose);
-        long clients = usedBytes(Purpose.REQUEST) + usedBytes(Purpose.WORK) + bytes;
+        long clients = usedBytes(Purpose.REQUEST) + usedBytes(Purpose.LOCK) + usedBytes(Purpose.WORK) + bytes;
         boolean inHeap = clients + usedBytes(Purpose.NODE) <= capacityBytes;
         boolean inPart = own + bytes <= sureBytes(account.purpose);
         long peers = usedBytes(Purpose.PEER);
+        long expectedPeers = hasPeers && !hasBegun ? Math.max(peers, peerBytes) : peers;
         long freeBytes = capacityBytes - clients - usedBytes(Purpose.NODE) - peers;
         boolean besidePeers = freeBytes >= 0;
         long keptBytes = replicaExcessBytes() + unclaimedBytes();
@@ -274,7 +280,10 @@ public final class Allocator {
             case TRANSFER, PEER -> inPart || own == 0;
             // Idle connections may hold a little for days, so a request counts as alone beside that.
             case REQUEST ->
-                inHeap && clients <= clientBytes && (own + bytes + peers <= requestBytes || own <= requestBytes / 4);
+                inHeap
+                        && clients <= clientBytes
+                        && (own + bytes + expectedPeers <= requestBytes || own <= requestBytes / 4);
+            case LOCK -> inHeap && clients <= clientBytes;
             case WORK ->
                 inHeap
                         && clients <= clientBytes
@@ -312,7 +321,8 @@ public final class Allocator {
     /** Only requests and their work can hold memory that an earlier waiter of their purpose needs. */
     @GuardedBy("this")
     private boolean holdsLine(Account waiter) {
-        if (waiter.purpose == Purpose.WORK && usedBytes(Purpose.REQUEST) + waiter.wantedBytes > clientBytes) {
+        long earlierBytes = usedBytes(Purpose.REQUEST) + usedBytes(Purpose.LOCK);
+        if (waiter.purpose == Purpose.WORK && earlierBytes + waiter.wantedBytes > clientBytes) {
             return false; // A request must end first, and its work may be further back.
         }
         return waiter.wantedBytes <= sureBytes(waiter.purpose) || bytesMax(waiter.purpose) == UNLIMITED_BYTES;
@@ -328,7 +338,7 @@ public final class Allocator {
         for (Purpose purpose : URGENT_FIRST) {
             for (Iterator<Account> queue = waiting.iterator(); queue.hasNext(); ) {
                 Account next = queue.next();
-                if (next.purpose == purpose && fits(next, next.wantedBytes)) {
+                if (next.purpose == purpose && fits(next, next.wantedBytes, false)) {
                     queue.remove();
                     add(next, next.wantedBytes);
                     next.creditBytes = next.wantedBytes;

@@ -315,4 +315,29 @@ class AllocatorTest {
             assertThat(used > 0 || allocator.waiting() == 0).isTrue();
         }
     }
+
+    /** Other nodes may take 26 of the 32 MiB of requests at any moment. */
+    @Test
+    void inAClusterASecondRequestLeavesRoomForOtherNodesUnlessItHasBegun() {
+        allocator.expectPeers();
+        Account first = holding(Purpose.REQUEST, 9);
+        assertThat(grants(Purpose.REQUEST, 9 * MIB)).isFalse();
+        waiting(Purpose.REQUEST, 9, "second");
+
+        assertThat(first.tryGrow(23 * MIB)).isTrue();
+        assertThat(served).isEmpty();
+        first.close();
+        assertThat(served).containsExactly("second");
+    }
+
+    @Test
+    void theKeysOfACommandDoNotKeepItsRunFromCountingAsAlone() {
+        allocator.expectPeers();
+        holding(Purpose.LOCK, 15);
+        holding(Purpose.LOCK, 15);
+        holding(Purpose.WORK, 30);
+
+        assertThat(grants(Purpose.LOCK, 12 * MIB)).isTrue();
+        assertThat(grants(Purpose.LOCK, 13 * MIB)).isFalse();
+    }
 }
