@@ -24,6 +24,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -66,6 +67,9 @@ final class MergePages implements MergeHost {
     private final Allocator allocator;
     private final ByteRate rate;
     private final SourcePages pages;
+
+    /** The memory of the largest page that has needed some. Later pages get that much before they are asked for. */
+    private final AtomicLong largestPageBytes = new AtomicLong();
 
     MergePages(HostedReplica replica, Peers peers, Timers timers, ByteRate rate) {
         this.timers = timers;
@@ -135,31 +139,35 @@ final class MergePages implements MergeHost {
     public void fetch(PageRequest request, BiConsumer<PageReply, Runnable> reply) {
         Account received = allocator.open(Purpose.PEER);
         Account memory = allocator.open(Purpose.WORK);
-        var _ = peers.tasks()
-                .start(() -> {
-                    PageReply answer = ask(request);
-                    if (answer instanceof PageReply.Page page && page.changes().frames().length > FREE_BYTES) {
-                        received.adopt(Allocator.sizeOf(page.changes().frames().length));
-                        reserve(memory, page.changes().frames().length);
-                    }
-                    return answer;
-                })
-                .whenComplete((answer, failure) -> {
-                    if (failure != null) {
-                        received.close();
-                    }
-                    // The callback takes the sequencer's lock, and may then read files.
-                    Runnable write = () -> {
-                        try (memory) {
-                            reply.accept(failure == null ? answer : replyFor(failure), received::close);
-                        }
-                    };
-                    replica.transport().scheduleOnWorker(write, 0);
-                    if (memory.heldBytes() > 0) { // The transport of a replica drops its tasks when it closes.
-                        timers.schedule(memory::close, PAGE_MILLIS);
-                        timers.schedule(received::close, PAGE_MILLIS);
-                    }
-                });
+        var _ = peers.tasks().start(() -> receive(request, received, memory)).whenComplete((answer, failure) -> {
+            if (failure != null) {
+                received.close();
+            }
+            // The callback takes the sequencer's lock, and may then read files.
+            Runnable write = () -> {
+                try (memory) {
+                    reply.accept(failure == null ? answer : replyFor(failure), received::close);
+                }
+            };
+            if (received.heldBytes() > 0) { // A replica that closes or stops leading calls nothing back.
+                timers.schedule(memory::close, PAGE_MILLIS);
+                timers.schedule(received::close, PAGE_MILLIS);
+            }
+            replica.transport().scheduleOnWorker(write, 0);
+        });
+    }
+
+    private PageReply receive(PageRequest request, Account received, Account memory) {
+        long expectedBytes = largestPageBytes.get();
+        if (expectedBytes > 0 && !received.awaitBlocking(expectedBytes, peers.in(PAGE_MILLIS)::hasPassed)) {
+            return new PageReply.Unavailable("large requests of other nodes hold the memory for a page");
+        }
+        PageReply answer = ask(request);
+        int bytes = answer instanceof PageReply.Page page ? page.changes().frames().length : 0;
+        received.settle(bytes > FREE_BYTES ? Allocator.sizeOf(bytes) : 0);
+        largestPageBytes.accumulateAndGet(received.heldBytes(), Math::max);
+        reserve(memory, bytes);
+        return answer;
     }
 
     private PageReply ask(PageRequest request) {

@@ -84,11 +84,11 @@ final class RaftSettings {
     }
 
     /**
-     * Returns the places in each of the four queues of a shard's node. A full queue blocks the node, so they should
-     * outlast a link or a flush. But they are allocated at once, and 8,192 places take 1.4 MiB of the heap.
+     * Returns the places in each of the four queues of a node. A full queue blocks the node, so they should outlast a
+     * link or a flush. But they are allocated at once, and 8,192 places take 1.4 MiB of the heap.
      */
-    private static int shardQueuePlaces(long heapBytes) {
-        return Integer.highestOneBit(Math.clamp(heapBytes >> 15, 2048, 8192));
+    private static int queuePlaces(long heapBytes, boolean isRoot) {
+        return Integer.highestOneBit(Math.clamp(heapBytes >> 15, 2048, 8192)) * (isRoot ? 2 : 1);
     }
 
     /**
@@ -124,6 +124,8 @@ final class RaftSettings {
         raft.setMaxReplicatorInflightMsgs(Math.clamp(parts.heapBytes() / (32L * MAX_BODY_BYTES), 8, 64));
         raft.setMaxElectionDelayMs(options.electionSpreadMillis());
         raft.setElectionHeartbeatFactor(heartbeatFactor(options, ROOT_HEARTBEATS));
+        raft.setDisruptorBufferSize(
+                queuePlaces(parts.heapBytes(), parts.transport().shard() == 0));
         raft.setOpenStatistics(false);
 
         NodeOptions all = new PatientLeader(options.electionMillis());
@@ -146,7 +148,6 @@ final class RaftSettings {
         all.setRpcProcessorThreadPoolSize(RPC_THREADS);
         // Timers are not shared: see NodeTimers.
         if (parts.transport().shard() != 0) {
-            raft.setDisruptorBufferSize(shardQueuePlaces(parts.heapBytes()));
             setForShard(all, options);
         }
         return all;

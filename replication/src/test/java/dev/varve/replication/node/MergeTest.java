@@ -32,6 +32,9 @@ import dev.varve.replication.transfer.ByteRate;
 import dev.varve.storage.Store;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.io.Ticker;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -336,6 +339,42 @@ class MergeTest {
         }
     }
 
+    private MergePages pagesOfLowerShard() {
+        return new MergePages(
+                (HostedReplica) shards.replica("n1", LOWER),
+                shards.host("n1").peers(),
+                shards.host("n1").timers(),
+                new ByteRate(Ticker.system(), 1));
+    }
+
+    @Test
+    void afterALargePageTheNextOneWaitsForMemoryBeforeItIsFetched() {
+        fill("x", 1, 3 << 20);
+        NAMES.forEach(node -> current(node, UPPER));
+        MergePages pages = pagesOfLowerShard();
+        PageRequest first = new PageRequest(plan(1, LOWER, UPPER), Intake.Position.START, 0);
+        assertThat(fetch(pages, first).join().changes().frames()).hasSizeGreaterThan(3 << 20);
+
+        Allocator allocator = current("n1", LOWER).state().environment().allocator();
+        CompletableFuture<PageReply.Page> second;
+        try (Account forwarded = allocator.open(Purpose.PEER)) {
+            forwarded.adopt(allocator.sureBytes(Purpose.PEER));
+            second = fetch(pages, first);
+            until("the page waits or has come", () -> allocator.isWanted(Purpose.PEER) || second.isDone());
+            assertThat(second).isNotDone();
+        }
+        assertThat(second.join().changes().frames()).hasSizeGreaterThan(3 << 20);
+    }
+
+    private static CompletableFuture<PageReply.Page> fetch(MergePages pages, PageRequest request) {
+        CompletableFuture<PageReply> page = new CompletableFuture<>();
+        pages.fetch(request, (reply, free) -> {
+            free.run();
+            page.complete(reply);
+        });
+        return page.thenApply(PageReply.Page.class::cast);
+    }
+
     @Test
     void aCancelDeletesTheCopyAndAChangedSourceIsNoticed() {
         fill("c", 5, 10);
@@ -344,11 +383,7 @@ class MergeTest {
         orderUntil(UPPER, State.READY, orders -> orders.open(plan));
         assertThat(current("n2", UPPER).keyRevision(bytes("c1"))).isEqualTo(revisions.get("c1"));
 
-        MergePages pages = new MergePages(
-                (HostedReplica) shards.replica("n1", LOWER),
-                shards.host("n1").peers(),
-                shards.host("n1").timers(),
-                new ByteRate(Ticker.system(), 1));
+        MergePages pages = pagesOfLowerShard();
         PageRequest beforeTheLog = new PageRequest(plan(1, LOWER, UPPER), new Intake.Position(1, 0, new byte[0]), 0);
         assertThat(HostedShards.<PageReply>result(done -> pages.fetch(beforeTheLog, (reply, _) -> done.accept(reply))))
                 .isInstanceOf(PageReply.Compacted.class);
