@@ -309,15 +309,19 @@ abstract class RunMemory extends RunBudget {
         long bytes = Math.min(Allocator.sizeOf(arrays), allocator.sureBytes(Purpose.WORK))
                 + Math.max(0, scratchBytes - encodedBytes);
         if (!memory.tryCharge(Objects.requireNonNull(command.valueShare), bytes)) {
-            StoreException refusal = WorkRefusal.failure(allocator, bytes, requestBytes());
+            StoreException refusal = WorkRefusal.failure(allocator, bytes, requestBytes(allocator));
             throw refusal == null ? stop(Wait.MEMORY) : abort(refusal);
         }
     }
 
     /** Returns what the request of a script holds: its arguments twice, and the memory for its reply. */
-    private long requestBytes() {
+    private long requestBytes(Allocator allocator) {
+        long argumentBytes = command.sizeBytes
+                + command.command.operations().stream()
+                        .mapToLong(Operation::paddingBytes)
+                        .sum();
         int resultBytes = command.command.resultBytesMax();
-        return 2 * Allocator.sizeOf(command.sizeBytes)
+        return Math.min(2 * argumentBytes, allocator.sureBytes(Purpose.REQUEST))
                 + (resultBytes == Integer.MAX_VALUE ? 0 : Allocator.sizeOf(resultBytes));
     }
 

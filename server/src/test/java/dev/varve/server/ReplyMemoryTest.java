@@ -2,6 +2,7 @@ package dev.varve.server;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 
 import dev.varve.server.resp.RedisSocket;
 import dev.varve.storage.io.Environment;
@@ -12,8 +13,11 @@ import dev.varve.testkit.Eventually;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -99,6 +103,46 @@ class ReplyMemoryTest {
                     .as("the error for an argument of %d bytes", bytes)
                     .matches("|-ERR .*--memory.*");
         }
+    }
+
+    @Test
+    void aLoneScriptWithManyArgumentsIsNeverToldToTryAgain() throws IOException {
+        for (int mebibytes = 1; mebibytes < 20; mebibytes++) {
+            Accounts.awaitEmpty(server);
+            String script = "local t = {} for i = 1, 2 * " + mebibytes + " do t[i] = ARGV[1] .. i end return #t";
+            List<String> command = new ArrayList<>(List.of("EVAL", script, "0"));
+            command.addAll(Collections.nCopies(7, VALUE.substring(0, MIB)));
+            assertThat(first.call(command.toArray(String[]::new))).doesNotStartWith("-LOADING");
+        }
+    }
+
+    @Test
+    void aLaterCommandOfAPipelineLeavesRoomForTheReplyOfAWrite() throws IOException {
+        first.call("RPUSH", "queue", VALUE);
+        Accounts.awaitEmpty(server);
+        Allocator allocator = Accounts.of(server);
+        CompletableFuture<Void> sent;
+        try (Account work = allocator.open(Purpose.WORK)) {
+            work.await(allocator.clientBytes() - 20 * MIB, () -> {});
+            sent = CompletableFuture.runAsync(() -> assertThatNoException()
+                    .isThrownBy(() -> first.sendAll(
+                            List.of(List.of("LPOP", "queue"), List.of("EVAL", "return #ARGV[1]", "0", VALUE)))));
+            Eventually.until("LPOP waits", () -> allocator.isWanted(Purpose.WORK));
+        }
+        String popped = first.reply();
+        assertThat(popped.contains(VALUE) ? "" : popped).isEmpty();
+        assertThat(first.reply()).isEqualTo(":" + VALUE.length());
+        sent.join();
+    }
+
+    @Test
+    void aLoneTransactionDoesNotWaitForItsOwnMemory() throws IOException {
+        first.call("MULTI");
+        for (int i = 0; i < 7; i++) {
+            assertThat(first.call("EVAL", "return #ARGV[1]", "0", VALUE.substring(0, MIB)))
+                    .isEqualTo("+QUEUED");
+        }
+        assertThat(first.call("EXEC")).doesNotStartWith("-").contains(String.valueOf(MIB));
     }
 
     @Test

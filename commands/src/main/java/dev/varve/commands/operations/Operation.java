@@ -106,6 +106,11 @@ public interface Operation {
         return 0;
     }
 
+    /** Returns how much more than their lengths the arguments of a script take in the heap. */
+    default long paddingBytes() {
+        return 0;
+    }
+
     /** An operation on one key. */
     interface OnKey extends Operation {
 

@@ -9,12 +9,14 @@ import dev.varve.lua.Meter;
 import dev.varve.redis.Arguments;
 import dev.varve.redis.CommandException;
 import dev.varve.redis.ReplyBytes;
+import dev.varve.storage.memory.Allocator;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import java.util.stream.IntStream;
 
 /** A call of a script or a function as an operation. Its result is the encoded reply. Thread-safe. */
 abstract sealed class LuaCall implements EncodedOperation permits ScriptCall, FunctionCall {
@@ -138,6 +140,13 @@ abstract sealed class LuaCall implements EncodedOperation permits ScriptCall, Fu
     @Override
     public long sizeBytes() {
         return arguments.sizeBytes() + sentText().length;
+    }
+
+    @Override
+    public long paddingBytes() {
+        return IntStream.range(0, arguments.size())
+                .mapToLong(i -> Allocator.sizeOf(arguments.bytes(i).length) - arguments.bytes(i).length)
+                .sum();
     }
 
     @Override

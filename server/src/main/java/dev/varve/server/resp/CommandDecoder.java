@@ -57,6 +57,7 @@ final class CommandDecoder {
 
     private final int stringBytesMax;
     private final long chargedBytesMax;
+    private long bytesBeside;
 
     private byte[][] arguments = new byte[8][];
 
@@ -150,6 +151,11 @@ final class CommandDecoder {
     /** Says whether the next bytes belong to a {@link Database} with a prefix, for which commands copy their keys. */
     void setCopiesKeys(boolean copies) {
         copiesKeys = copies;
+    }
+
+    /** Says how much the connection's transaction needs beside the next command. */
+    void setBytesBeside(long bytes) {
+        bytesBeside = bytes;
     }
 
     // ---- The parts of a command ----
@@ -393,7 +399,7 @@ final class CommandDecoder {
         }
         boolean isScript = hasPrefix(lastName, "eval") || hasPrefix(lastName, "fcall");
         long all = withKeys + paddingBytes + (isScript ? bytes + paddingBytes : 0);
-        return Math.max(own, Math.min(chargedBytesMax, all));
+        return Math.max(own, Math.min(chargedBytesMax - bytesBeside, all));
     }
 
     private static boolean hasPrefix(byte[] word, String lowerCase) {

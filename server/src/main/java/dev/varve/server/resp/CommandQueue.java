@@ -85,6 +85,21 @@ final class CommandQueue {
         return share.heldBytes();
     }
 
+    /** Returns the part of {@link #heldBytes} that counts against the limit of a transaction. */
+    long memoryBytes() {
+        return memoryBytes;
+    }
+
+    /** Frees what the next command needs, so that the transaction does not wait for its own memory. */
+    void leaveRoom(long commandBytes) {
+        long leftBytes = connection.loop().network().memory().partBytes() - commandBytes;
+        if (open && memoryBytes > Math.max(FREE_BYTES, leftBytes)) {
+            giveUp("because it needs more memory than one connection may use. Raise the server's --memory.");
+        } else if (share.heldBytes() > leftBytes) {
+            share.reduce(Math.max(memoryBytes, leftBytes));
+        }
+    }
+
     /** Returns whether the transaction has a {@code SELECT}, so that later commands may use another database. */
     boolean selects() {
         return selects;
@@ -171,7 +186,10 @@ final class CommandQueue {
     /** Called some times a second. */
     void tick(long now) {
         if (share.isWanted() && now - grownNanos > IDLE_NANOS) {
-            giveUp("because it was idle while other clients waited for its memory (--memory).");
+            giveUp(
+                    connection.reader().awaitsMemory()
+                            ? "because other clients held the memory for its next command (--memory). Send it again."
+                            : "because it was idle while other clients waited for its memory (--memory).");
         }
     }
 

@@ -112,6 +112,11 @@ final class CommandReader extends Intake {
         }
     }
 
+    /** Returns whether the current command waits for memory. */
+    boolean awaitsMemory() {
+        return state() == State.MEMORY;
+    }
+
     /** Its turn may never come: an earlier reply can wait until the client reads. */
     private boolean commandWaits() {
         return state() == State.MEMORY || state() == State.TURN;
@@ -247,6 +252,7 @@ final class CommandReader extends Intake {
         }
         decoder.setCopiesKeys(
                 connection.database().number() != 0 || connection.queue().selects());
+        decoder.setBytesBeside(connection.queue().memoryBytes());
         CommandDecoder.State found;
         try {
             found = decoder.decode(bytes, connection.login().isStranger());
@@ -313,11 +319,11 @@ final class CommandReader extends Intake {
 
     /** Reserves memory for a command that is not small, before its arguments are read. */
     private void allocate() {
-        if (leaseBytes() == 0 && connection.plans().hasReads()) { // They could wait for the memory that it holds.
+        long bytes = decoder.chargedBytes();
+        if (leaseBytes() == 0 && connection.plans().mayNeed(bytes)) {
             whenFirst(this::allocate);
             return;
         }
-        long bytes = decoder.chargedBytes();
         request = request == null ? connection.newRequest() : request;
         if (connection
                         .server()
@@ -326,7 +332,10 @@ final class CommandReader extends Intake {
             releaseLease();
             decoder.drop();
             awaitBody();
-        } else if (leaseBytes() == 0) {
+            return;
+        }
+        connection.queue().leaveRoom(bytes);
+        if (leaseBytes() == 0) {
             withMemory(bytes, () -> {
                 grant();
                 awaitBody();

@@ -165,9 +165,17 @@ final class PlanRunner {
         return new Homes.Written(lastHome, lastRevision);
     }
 
-    /** Returns whether a read is not answered yet. It may have to wait for memory. */
-    boolean hasReads() {
-        return running instanceof ReadPipeline || waiting.stream().anyMatch(command -> command.onlyReads);
+    /** Returns whether a command that is not answered yet could wait for the memory that a later one wants. */
+    boolean mayNeed(long wantedBytes) {
+        Pipeline pipeline = running;
+        if (pipeline == null && waiting.isEmpty()) {
+            return false;
+        }
+        long heldBytes = Pipeline.largeBytes(waiting) + (pipeline == null ? 0 : Pipeline.largeBytes(pipeline.commands));
+        RequestMemory memory = connection.loop().network().memory();
+        return pipeline instanceof ReadPipeline
+                || waiting.stream().anyMatch(command -> command.onlyReads)
+                || !memory.fitsBeside(heldBytes + wantedBytes, memory.shareBytes());
     }
 
     // ---- Forming pipelines ----
