@@ -110,7 +110,7 @@ public final class RowSweeper implements AutoCloseable {
             }
             prior.requireCommitted(key);
             RowChanges fold = new Patch(new Generation(key.key, head.generation()), number)
-                    .nextFold(new StoredRows(state.keys(), prior), state.pieceBytes());
+                    .nextFold(new StoredRows(state.keys(), prior), state.pieceBytes(), prior);
             if (fold.isEmpty()) {
                 return DONE;
             }

@@ -164,7 +164,7 @@ final class OuterRows {
         Patch former = patch;
         Patch next = pieces.beginPatch(generation, former != null);
         while (former != null) {
-            RowChanges fold = former.nextFold(pieces.committed(generation), pieces.pieceBytes());
+            RowChanges fold = former.nextFold(pieces.committed(generation), pieces.pieceBytes(), costs);
             if (fold.isEmpty()) {
                 break;
             }

@@ -2,6 +2,7 @@ package dev.varve.commands.collections;
 
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.Stored;
+import dev.varve.storage.memory.Allocator;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -56,9 +57,9 @@ public final class Patch {
      * Returns the write that folds the first rows, of about so many bytes. It is empty if no row is left. A larger row
      * may fill a batch, so one write copies it, and the next one deletes it from the patch.
      */
-    public RowChanges nextFold(RowSource rows, int bytes) {
+    public RowChanges nextFold(RowSource rows, int bytes, ReadCosts costs) {
         RowChanges fold = new RowChanges();
-        byte[] last = read(rows, base.start(), base.end(), false, bytes, fold);
+        byte[] last = read(rows, base.start(), base.end(), false, bytes, fold, costs);
         boolean isLarge = fold.count() == 1 && fold.sizeBytes() > bytes;
         if (fold.isEmpty() || (isLarge && !fold.isAppliedTo(rows))) {
             return fold;
@@ -74,7 +75,7 @@ public final class Patch {
      * @return the last row that was read, or null if no more follow
      */
     private byte @Nullable [] read(
-            RowSource rows, byte[] from, byte[] to, boolean descending, int bytes, RowChanges page) {
+            RowSource rows, byte[] from, byte[] to, boolean descending, int bytes, RowChanges page, ReadCosts costs) {
         byte[][] last = {from};
         boolean complete = rows.scan(place(from), place(to), descending, (rowKey, length, value) -> {
             if (!page.isEmpty() && page.sizeBytes() + rowKey.length + length > bytes) {
@@ -84,11 +85,19 @@ public final class Patch {
             if (length == 0) {
                 page.delete(last[0]);
             } else {
+                chargeCopy(length, costs);
                 page.put(last[0], Arrays.copyOfRange(value.get(), 1, length), true);
             }
             return true;
         });
         return complete ? null : last[0];
+    }
+
+    /** A row is copied without its mark. The copy lives beside that row, and then beside the row of the base. */
+    private static void chargeCopy(int length, ReadCosts costs) {
+        if (length >= Allocator.LARGE_BYTES) {
+            costs.beforeArray(Allocator.sizeOf(length) + length);
+        }
     }
 
     /** Returns the rows of the base as this patch leaves them. It is read first, so a fold may come in between. */
@@ -103,6 +112,7 @@ public final class Patch {
                     return null;
                 }
                 byte[] value = withValue ? marked.value() : null;
+                chargeCopy(value == null ? 0 : value.length, costs);
                 return new Stored(
                         0,
                         0,
@@ -117,7 +127,7 @@ public final class Patch {
                 byte[] end = to;
                 while (true) {
                     RowChanges page = new RowChanges();
-                    byte[] last = read(rows, start, end, descending, PAGE_BYTES, page);
+                    byte[] last = read(rows, start, end, descending, PAGE_BYTES, page, costs);
                     RowSource patched = page.over(rows, costs);
                     if (last == null) {
                         return patched.scan(start, end, descending, visitor);

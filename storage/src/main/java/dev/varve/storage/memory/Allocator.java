@@ -31,6 +31,7 @@ import java.util.concurrent.Executor;
  * <p>The requests of other nodes have no part of the capacity, since two nodes that forward to each other would wait
  * for each other's memory. While they hold some, the other purposes get that much less, unless they hold little. And
  * in a cluster, a request or work begins beside another large one only if that leaves room for what cannot be refused.
+ * Work counts twice for that, in case it makes a copy that it has not charged.
  *
  * <p>The replicas of shards can need more than the part of small objects. They take the excess from the capacity in the
  * same way. Requests, the reserve and work that runs alone lose nothing, so no limit for a single command falls. But
@@ -273,7 +274,8 @@ public final class Allocator {
         long freeBytes = capacityBytes - clients - usedBytes(Purpose.NODE) - peers;
         boolean besidePeers = freeBytes >= 0;
         long keptBytes = replicaExcessBytes() + unclaimedBytes();
-        boolean besideReplicas = keptBytes == 0 || freeBytes >= keptBytes;
+        long marginBytes = account.purpose == Purpose.WORK && hasPeers ? own + bytes : 0;
+        boolean besideReplicas = keptBytes == 0 || freeBytes >= keptBytes + marginBytes;
         long littleWorkBytes = sureBytes(Purpose.WORK) / 4;
         boolean nodeInReserve = usedBytes(Purpose.NODE) <= sureBytes(Purpose.NODE);
         return switch (account.purpose) {

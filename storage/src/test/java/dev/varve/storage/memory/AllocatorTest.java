@@ -83,18 +83,18 @@ class AllocatorTest {
         assertThat(served).containsExactly("run");
     }
 
-    /** The reserve and the part of other nodes leave 45 MiB of the capacity. */
+    /** The reserve and the part of other nodes leave 45 MiB of the capacity. Work counts twice in them. */
     @Test
     void inAClusterASecondRunLeavesRoomForWhatCannotBeRefused() {
         allocator.expectPeers();
         assertThat(grants(Purpose.WORK, 72 * MIB)).isTrue();
-        holding(Purpose.WORK, 30);
-        assertThat(grants(Purpose.WORK, 15 * MIB)).isTrue();
-        assertThat(grants(Purpose.WORK, 16 * MIB)).isFalse();
+        holding(Purpose.WORK, 15);
+        assertThat(grants(Purpose.WORK, 7 * MIB)).isTrue();
+        assertThat(grants(Purpose.WORK, 8 * MIB)).isFalse();
 
         holding(Purpose.PEER, 20);
         holding(Purpose.NODE, 40);
-        assertThat(grants(Purpose.WORK, 15 * MIB)).isTrue();
+        assertThat(grants(Purpose.WORK, 7 * MIB)).isTrue();
     }
 
     @Test
