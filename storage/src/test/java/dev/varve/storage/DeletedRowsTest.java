@@ -3,6 +3,8 @@ package dev.varve.storage;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.varve.storage.format.RowKeys;
+import dev.varve.storage.io.ScanGuard;
+import java.lang.ref.WeakReference;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -130,5 +132,37 @@ class DeletedRowsTest {
                     .as("step %d", step)
                     .isEqualTo(List.copyOf(moment.rows.subSet(from, to)));
         }
+    }
+
+    /** The store keeps the cursor for the next reader. The guard of a write refers to all its values. */
+    @Test
+    void aClosedCursorLetsGoOfItsGuard() {
+        put(1);
+        put(5);
+        write(changes -> changes.deleteRows(row(0), row(2)));
+
+        WeakReference<ScanGuard> guard = readWithGuard();
+        System.gc();
+
+        assertThat(guard.get()).isNull();
+    }
+
+    private WeakReference<ScanGuard> readWithGuard() {
+        ScanGuard guard = new ScanGuard() {
+            @Override
+            public boolean avoidsDisk() {
+                return true;
+            }
+
+            @Override
+            public void beforeDisk() {}
+
+            @Override
+            public void spend(int steps) {}
+        };
+        try (StoredCursor cursor = store.reader().newest().guardedRows(row(0), row(END), Order.ASCENDING, guard)) {
+            assertThat(cursor.next()).isTrue();
+        }
+        return new WeakReference<>(guard);
     }
 }

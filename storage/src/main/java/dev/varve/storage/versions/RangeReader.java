@@ -155,7 +155,7 @@ public final class RangeReader implements Closeable {
 
     /** Reports all work on the index to a guard. For readers that fetch no values. */
     public RangeReader guardedBy(ScanGuard wanted) {
-        guard = wanted;
+        guard = new LentGuard(wanted);
         return this;
     }
 
@@ -516,7 +516,9 @@ public final class RangeReader implements Closeable {
     public void close() {
         if (!closed) {
             closed = true;
-            guard = ScanGuard.NONE; // A parked cursor may still refer to this reader.
+            if (guard instanceof LentGuard lent) {
+                lent.end();
+            }
             lengths.ended(read - (chunk.size() - given));
             chunk.clear();
             snapshots.release(revision);
