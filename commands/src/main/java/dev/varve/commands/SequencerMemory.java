@@ -120,8 +120,8 @@ public final class SequencerMemory {
                 new FairBudget(Math.clamp(spareBytes / LARGE_DIVISOR, largeValueBytes, ValueMemory.LARGE_BYTES_MAX), 0);
         this.lockMemory = LockMemory.ofHeap(state.heapBytes());
         this.allocator = state.allocator();
-        this.homeKeys = keyBudget(lockMemory.bytesMax()).chargeTo(allocator, Purpose.LOCK);
-        this.lockedKeys = keyBudget(lockMemory.bytesMax()).chargeTo(allocator, Purpose.LOCK);
+        this.homeKeys = keyBudget(lockMemory.bytesMax()).chargeTo(allocator, Purpose.OBJECT);
+        this.lockedKeys = keyBudget(lockMemory.bytesMax()).chargeTo(allocator, Purpose.OBJECT);
     }
 
     /** The largest command fits beside some small ones. */

@@ -5,6 +5,9 @@ import static dev.varve.server.RawClient.put;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.varve.storage.io.Environment;
+import dev.varve.storage.memory.Purpose;
+import dev.varve.testkit.Eventually;
 import io.netty.pkitesting.CertificateBuilder;
 import io.netty.pkitesting.X509Bundle;
 import java.io.IOException;
@@ -12,6 +15,7 @@ import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,6 +23,7 @@ import java.nio.file.StandardCopyOption;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -26,9 +31,11 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -395,6 +402,62 @@ class TlsTest {
                 assertThat(open.exchange(head("GET /livez")).status()).isEqualTo(200);
                 assertThat(open.exchange(head("GET /metrics")).text())
                         .contains("varve_certificate_expires_seconds{port=\"http\"} ");
+            }
+        }
+    }
+
+    /** Each of these handshakes takes 16 KiB, so together they need more than the memory for input. */
+    @Test
+    @Tag("proof")
+    void clientsThatStopInTheirHandshakeMakeRoomForOthers() throws Exception {
+        SSLEngine engine = trusting.createSSLEngine();
+        engine.setUseClientMode(true);
+        ByteBuffer hello = ByteBuffer.allocate(engine.getSession().getPacketBufferSize());
+        engine.wrap(ByteBuffer.allocate(0), hello);
+        List<Socket> stopped = new ArrayList<>();
+        try (VarveServer server =
+                VarveServer.start(options().requestMemoryBytes(32 << 20).build())) {
+            for (int i = 0; i < 600; i++) {
+                stopped.add(
+                        new Socket(address(server).getAddress(), address(server).getPort()));
+                stopped.getLast().getOutputStream().write(hello.array(), 0, hello.position());
+            }
+            Eventually.until("the memory is full", () -> Accounts.of(server).usedBytes(Purpose.OBJECT) >= 12 << 20);
+
+            try (RawClient client = secure(server)) {
+                assertThat(client.exchange(put("a", "x".repeat(100_000))).status())
+                        .isEqualTo(200);
+            }
+        } finally {
+            for (Socket socket : stopped) {
+                socket.close();
+            }
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    void aConnectionBeyondTheMemoryIsRefusedWithTheRemedy() throws Exception {
+        Environment real = Environment.system();
+        List<Socket> open = new ArrayList<>();
+        try (VarveServer server = VarveServer.start(
+                options().build(),
+                new Environment(real.files(), real.ticker(), real.wallClock(), real.random(), 96 << 20))) {
+            long count = Accounts.of(server).clientBytes() / 7 * 5 / (12 << 10);
+            while (open.size() < count) {
+                open.add(
+                        new Socket(address(server).getAddress(), address(server).getPort()));
+            }
+            Eventually.until(
+                    "all are counted",
+                    () -> Accounts.of(server).usedBytes(Purpose.OBJECT) >= count * (12 << 10) - (2 << 20));
+
+            try (RawClient client = secure(server)) {
+                assertThat(client.exchange(head("GET /livez")).text()).contains("too-many-connections", "--memory");
+            }
+        } finally {
+            for (Socket socket : open) {
+                socket.close();
             }
         }
     }

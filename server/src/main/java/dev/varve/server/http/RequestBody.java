@@ -62,6 +62,11 @@ final class RequestBody {
         return receivedBytes;
     }
 
+    /** The number of bytes that are still to come; the largest number if that is unknown. */
+    int missingBytes() {
+        return contentLength < 0 ? Integer.MAX_VALUE : Math.clamp(contentLength - receivedBytes, 0, Integer.MAX_VALUE);
+    }
+
     /** Returns whether the body is kept, and its length is not known in advance. */
     boolean grows() {
         return kept && contentLength < 0;

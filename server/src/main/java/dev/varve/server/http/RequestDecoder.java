@@ -30,6 +30,12 @@ final class RequestDecoder extends HttpRequestDecoder {
     /** The maximum size of a piece of a body. Pieces are passed on as they arrive. */
     private static final int PIECE_BYTES_MAX = 1 << 20;
 
+    /** A connection keeps a buffer for its longest line. Up to this size, that is a part of any idle connection. */
+    private static final int IDLE_LINE_BYTES = 1 << 10;
+
+    /** The objects of a header line. */
+    private static final int HEADER_OBJECT_BYTES = 128;
+
     /** Receives the decoded pieces. */
     interface Intake {
 
@@ -56,6 +62,12 @@ final class RequestDecoder extends HttpRequestDecoder {
     private boolean lengthSeen;
     private int heldBeforeDecoding;
     private int lineBytes;
+
+    /** The size of Netty's buffer for a line. */
+    private int lineBufferBytes;
+
+    /** The memory of the lines of a head or trailer that Netty has decoded, until it passes them on. */
+    private int headBytes;
 
     /**
      * Creates the decoder of one connection.
@@ -86,6 +98,13 @@ final class RequestDecoder extends HttpRequestDecoder {
     /** The size of the last complete request line with its line end, even if its headers have not arrived yet. */
     int lineBytes() {
         return lineBytes;
+    }
+
+    /** Returns the memory of the buffers, and of an incomplete head. */
+    long memoryBytes() {
+        return (long) internalBuffer().capacity()
+                + headBytes
+                + (lineBufferBytes > IDLE_LINE_BYTES ? lineBufferBytes : 0);
     }
 
     /** Continues to decode the buffered bytes, as if they had just arrived. Does nothing if called while decoding. */
@@ -124,6 +143,7 @@ final class RequestDecoder extends HttpRequestDecoder {
         } else if (intake.wantsInput()) {
             heldBeforeDecoding = heldBytes();
             super.decode(reading, in, out);
+            headBytes = out.isEmpty() ? headBytes : 0;
         }
     }
 
@@ -156,6 +176,8 @@ final class RequestDecoder extends HttpRequestDecoder {
     @Override
     protected HttpMessage createMessage(String[] requestLine) throws Exception {
         lineBytes = heldBeforeDecoding - heldBytes();
+        lineBufferBytes = Math.max(lineBufferBytes, lineBytes);
+        headBytes = lineBytes;
         headerLines = 0;
         lengthSeen = false;
         return super.createMessage(requestLine);
@@ -167,6 +189,8 @@ final class RequestDecoder extends HttpRequestDecoder {
         if (++headerLines > HEADER_LINES_MAX) {
             throw new TooLongHttpHeaderException("There are more than " + HEADER_LINES_MAX + " header lines.");
         }
+        lineBufferBytes = Math.max(lineBufferBytes, line.length);
+        headBytes += length + HEADER_OBJECT_BYTES;
         AsciiString name = super.splitHeaderName(line, start, length);
         if (HttpHeaderNames.CONTENT_LENGTH.contentEqualsIgnoreCase(name)) {
             // Netty checks this in the header section, but not in a trailer.

@@ -57,11 +57,15 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     private final RequestRecorder recorder;
     private final Turn turn = new Turn();
     private final OutputMeter output;
+    private final InputMeter input;
 
     /** Requests that are not answered yet, oldest first. */
     private final Deque<PendingAnswer> unanswered = new ArrayDeque<>(2);
 
     private final @Nullable Problem refusal;
+
+    /** Null on a port without TLS. */
+    private final @Nullable TlsDetection tls;
 
     /** The answer to the suspended request if its deadline passes. Null if no request is suspended. */
     private @Nullable Problem late;
@@ -74,9 +78,6 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
 
     private long unansweredBytes;
     private long suspensions;
-
-    /** The round of the loop in which reading from the socket was last stopped or resumed. */
-    private long resumedRound = -1;
 
     /** How much of the current answer has been encoded. */
     private long answerBytes;
@@ -95,7 +96,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
      *
      * @param refusal the only answer that the client gets if there are too many connections; otherwise null
      */
-    @SuppressWarnings("this-escape") // The recorder and the meter only keep the reference.
+    @SuppressWarnings("this-escape") // The recorder and the meters only keep the reference.
     protected Connection(Protocol protocol, EventLoopContext loop, Channel channel, @Nullable Problem refusal) {
         this.protocol = protocol;
         this.loop = loop;
@@ -105,7 +106,9 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         this.waits = new ClientWaits(loop.network().ticker(), loop.now(), loop.eventLoop());
         this.recorder = new RequestRecorder(this, loop.traffic(), waits);
         this.output = new OutputMeter(this, loop.network().unsent());
-        channel.pipeline().addFirst(output);
+        this.input = new InputMeter(this, loop.network().input());
+        this.tls = channel.pipeline().get(TlsDetection.class);
+        channel.pipeline().addFirst(output, input);
     }
 
     // ---- Implemented by each protocol ----
@@ -151,6 +154,11 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     /** Returns whether the current answer has no end by itself, so that the client may take any time for it. */
     protected boolean isEndless() {
         return false;
+    }
+
+    /** Returns whether the client has chosen to wait for an event, which may take any time. */
+    protected boolean waitsByChoice() {
+        return isEndless();
     }
 
     /** Writes the answers that the protocol has gathered, if it does so. Called before the output is flushed. */
@@ -341,7 +349,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
     }
 
     private boolean hasRoomForOutput() {
-        UnsentMemory unsent = loop.network().unsent();
+        SocketMemory unsent = loop.network().unsent();
         boolean room = !unsent.isFull() || unsent.hasRoom(tenant());
         awaitsRoom |= !room;
         return room;
@@ -357,8 +365,24 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         output.countMessages(bytes);
     }
 
-    /** Frees the memory of what has been sent, and continues if a request has waited for such memory. */
-    final void checkOutput() {
+    /** Returns whether input waits for memory, so that the client is not to blame for the time. */
+    final boolean isPaused() {
+        return input.isPaused();
+    }
+
+    /** Returns whether the next bytes may be those of a handshake. */
+    final boolean mayBeginTls() {
+        return tls != null && !encrypted && !served;
+    }
+
+    /** See {@link TlsDetection#heldBytes}. */
+    final long tlsBytes() {
+        return tls == null ? 0 : tls.heldBytes();
+    }
+
+    /** Frees the memory of what has been sent or decoded, and continues if a request has waited for such memory. */
+    final void checkMemory() {
+        input.measure();
         output.measure();
         if (awaitsRoom) {
             awaitsRoom = false;
@@ -393,17 +417,14 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
         return noMoreRequests || !channel.isActive();
     }
 
-    /** Starts or stops reading from the socket. */
+    /** Starts or stops reading from the socket. Must be called whenever input has been decoded. */
     public final void setReading(boolean wanted) {
-        if (channel.config().isAutoRead() != wanted) {
-            channel.config().setAutoRead(wanted);
-            resumedRound = loop.round();
-        }
+        input.setWanted(wanted);
     }
 
     /** Returns whether input may wait in the socket, because reading was stopped when the loop last looked. */
     public final boolean hasSkippedInput() {
-        return !inputEnded && (!channel.config().isAutoRead() || resumedRound == loop.round());
+        return !inputEnded && input.hasSkipped();
     }
 
     /**
@@ -676,6 +697,7 @@ public abstract class Connection extends ChannelInboundHandlerAdapter {
             task.cancel(true);
         }
         output.measure();
+        input.measure();
         guard(() -> recorder.closed(answerBytes));
         abandonWork();
         unanswered.clear();

@@ -97,6 +97,11 @@ final class ConnectionTimeouts {
         return lastReceivedNanos;
     }
 
+    /** When the connection last received bytes or answered a request. */
+    long lastActiveNanos() {
+        return Math.max(lastReceivedNanos, lastAnsweredNanos);
+    }
+
     /** Starts the time for a request body. */
     void awaitsBody(long now) {
         bodyBeganNanos = now;
@@ -116,7 +121,7 @@ final class ConnectionTimeouts {
     /** Starts the time for the next request head, which may have partly arrived. */
     void awaitsHead(boolean arriving) {
         headArriving = arriving;
-        headBeganNanos = Math.max(lastReceivedNanos, lastAnsweredNanos);
+        headBeganNanos = lastActiveNanos();
     }
 
     /** For how long the client had taken none of its pending bytes at the last check. */
@@ -154,6 +159,11 @@ final class ConnectionTimeouts {
             return;
         }
         checkUnanswered(connection, now);
+        if (connection.isPaused()) {
+            lastReceivedNanos = now;
+            headBeganNanos = now;
+            bodyBeganNanos += passedNanos;
+        }
         switch (intake.state()) {
             case HEAD -> checkHead(connection, now);
             case BODY -> checkBody(intake, now);
@@ -213,9 +223,7 @@ final class ConnectionTimeouts {
                 intake.refuse(Refusals.tooSlow("The head of the request took longer than "
                         + timeouts.header().toMillis() + " ms to arrive."));
             }
-        } else if (now - Math.max(lastReceivedNanos, lastAnsweredNanos)
-                        > timeouts.idle().toNanos()
-                && connection.closesWhenIdle()) {
+        } else if (now - lastActiveNanos() > timeouts.idle().toNanos() && connection.closesWhenIdle()) {
             Sockets.close(connection.channel());
         }
     }

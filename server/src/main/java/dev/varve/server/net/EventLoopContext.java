@@ -4,6 +4,7 @@ import dev.varve.server.metrics.LoopMetrics;
 import dev.varve.server.traffic.ClientWaits;
 import dev.varve.server.traffic.LoopTraffic;
 import io.netty.channel.EventLoop;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -36,6 +37,12 @@ public final class EventLoopContext {
 
     private static final int TICKS_PER_SECOND = 20;
 
+    /** Each tick and each read lets at most so many paused connections go on. */
+    private static final int RESUMED_MAX = 64;
+
+    /** See {@link #resumeInput}. */
+    private static final int FINISHING_MAX = 8;
+
     private static final Logger logger = LoggerFactory.getLogger(EventLoopContext.class);
 
     private final NetworkContext network;
@@ -45,6 +52,8 @@ public final class EventLoopContext {
     private final LoopTraffic traffic;
     private final Set<Connection> connections = new HashSet<>();
     private final Queue<Connection> evicted = new ConcurrentLinkedQueue<>();
+    private final Queue<InputMeter> paused = new ArrayDeque<>();
+    private final Queue<InputMeter> pausedWithin = new ArrayDeque<>();
     private final List<Runnable> refreshers = new CopyOnWriteArrayList<>();
     private final AtomicReference<@Nullable PendingAnswer> completed = new AtomicReference<>();
     private volatile @Nullable Future<?> ticks;
@@ -132,6 +141,33 @@ public final class EventLoopContext {
         }
     }
 
+    /** Queues a connection that is not read for lack of memory. One that holds memory goes first. */
+    void awaitInput(InputMeter connection) {
+        (connection.hasBegun() ? pausedWithin : paused).add(connection);
+    }
+
+    /**
+     * Lets some of these connections read, as far as there is memory.
+     *
+     * @param finishing so many may finish their requests even if there is none, which then frees some
+     */
+    void resumeInput(int finishing) {
+        for (int i = 0; i < RESUMED_MAX; i++) {
+            if (!pausedWithin.isEmpty() && (i < finishing || !network.input().isOverdrawn())) {
+                pausedWithin.remove().takeTurn(i < finishing);
+            } else if (!paused.isEmpty() && !network.input().isFull()) {
+                paused.remove().takeTurn(false);
+            } else {
+                return;
+            }
+        }
+    }
+
+    /** Returns whether a new request would pass connections that wait. */
+    boolean hasPausedInput() {
+        return !paused.isEmpty();
+    }
+
     /** Queues an answer that has its result. Called once for each answer. */
     void completed(PendingAnswer answer) {
         PendingAnswer previous;
@@ -196,12 +232,14 @@ public final class EventLoopContext {
                 for (Connection connection : List.copyOf(connections)) {
                     connection.guard(() -> {
                         connection.timeouts().check(connection, now);
-                        connection.checkOutput();
+                        connection.checkMemory();
                         connection.tick(now);
                     });
                 }
                 network.unsent().relieve(now);
+                network.input().relieve(now);
             }
+            resumeInput(FINISHING_MAX);
         } catch (RuntimeException | Error e) { // An exception would cancel the timer.
             logger.error("Cannot check the timeouts; retrying in a moment", e);
         }

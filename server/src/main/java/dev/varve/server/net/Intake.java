@@ -67,6 +67,14 @@ public abstract class Intake {
     /** Returns whether there are received bytes that are not decoded yet. */
     protected abstract boolean hasInput();
 
+    /** Returns the memory of input that no lease or share covers, and what a begun request may add to that. */
+    protected abstract long unleasedBytes();
+
+    /** Returns how many bytes the begun request still lacks at least, or a large number if a guess is harmless. */
+    protected int missingBytes() {
+        return Integer.MAX_VALUE;
+    }
+
     /** Decodes the received bytes as far as the current state allows. */
     protected abstract void decode();
 

@@ -1,10 +1,12 @@
 package dev.varve.server.net;
 
 import dev.varve.commands.Consistency;
+import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.server.Timeouts;
 import dev.varve.server.metrics.Gauge;
 import dev.varve.server.traffic.Traffic;
+import dev.varve.storage.memory.Purpose;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -14,9 +16,13 @@ import java.util.function.LongSupplier;
 /** The state that the connections of all ports share. Thread-safe. */
 public final class NetworkContext {
 
+    /** It has room for the buffers of some dozens of long pipelines. */
+    private static final long INPUT_BYTES_MIN = 8 << 20;
+
     private final Timeouts timeouts;
     private final RequestMemory memory;
-    private final UnsentMemory unsent;
+    private final SocketMemory unsent;
+    private final SocketMemory input;
     private final ConnectionLimit connectionLimit;
     private final LongSupplier ticker;
     private final AnonymousClients anonymousClients;
@@ -40,8 +46,20 @@ public final class NetworkContext {
             Timeouts timeouts, RequestMemory memory, int connectionsMax, LongSupplier ticker, InstantSource wallClock) {
         this.timeouts = timeouts;
         this.memory = memory;
-        this.unsent = new UnsentMemory(memory.capacityBytes(), UnsentMemory::isDirectMemoryScarce, memory::isBlockedBy);
-        this.connectionLimit = new ConnectionLimit(connectionsMax);
+        this.unsent = new SocketMemory(
+                new FairBudget(memory.capacityBytes(), 0),
+                SocketMemory::isDirectMemoryScarce,
+                memory::isBlockedBy,
+                "Closed {} connections that read too slowly, because unsent answers and messages have filled their {}"
+                        + " bytes, or the memory for requests (--memory)");
+        this.input = new SocketMemory(
+                new FairBudget(Math.max(INPUT_BYTES_MIN, memory.capacityBytes() / 4), 0)
+                        .chargeTo(memory.allocator(), Purpose.OBJECT),
+                SocketMemory::isDirectMemoryScarce,
+                _ -> false,
+                "Closed {} connections in the middle of a request or transaction, because such input has filled its {}"
+                        + " bytes (--memory)");
+        this.connectionLimit = new ConnectionLimit(connectionsMax, memory.allocator());
         this.ticker = ticker;
         this.lastTenant = new AtomicLong((wallClock.millis() << 20) ^ (ticker.getAsLong() & 0xFFFFF));
         this.anonymousClients = new AnonymousClients(wallClock);
@@ -66,8 +84,12 @@ public final class NetworkContext {
         return memory;
     }
 
-    UnsentMemory unsent() {
+    SocketMemory unsent() {
         return unsent;
+    }
+
+    SocketMemory input() {
+        return input;
     }
 
     /** Returns whether there is memory for more output to a tenant's clients. */

@@ -8,10 +8,10 @@ import io.netty.channel.ChannelPromise;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Charges the buffers that wait for one socket to the {@link UnsentMemory}, with their whole capacity. It is the
+ * Charges the buffers that wait for one socket to the {@link SocketMemory}, with their whole capacity. It is the
  * handler next to the socket, so it sees the buffers of TLS too. Belongs to the connection's event loop.
  */
-final class OutputMeter extends ChannelOutboundHandlerAdapter implements UnsentMemory.Client {
+final class OutputMeter extends ChannelOutboundHandlerAdapter implements SocketMemory.Client {
 
     /** The objects on the heap for a buffer that waits. */
     private static final int BUFFER_BYTES = 192;
@@ -22,7 +22,7 @@ final class OutputMeter extends ChannelOutboundHandlerAdapter implements UnsentM
     private static final int RING_LENGTH_MIN = 4;
 
     private final Connection connection;
-    private final UnsentMemory memory;
+    private final SocketMemory memory;
 
     /** A ring with the memory of each buffer, the oldest first. Its length is a power of two. */
     private int[] buffers = new int[RING_LENGTH_MIN];
@@ -45,7 +45,7 @@ final class OutputMeter extends ChannelOutboundHandlerAdapter implements UnsentM
     private volatile long promptNanos;
     private volatile boolean evicted;
 
-    OutputMeter(Connection connection, UnsentMemory memory) {
+    OutputMeter(Connection connection, SocketMemory memory) {
         this.connection = connection;
         this.memory = memory;
     }

@@ -68,20 +68,28 @@ public final class Port {
 
     private void accept(SocketChannel accepted) {
         int open = loops.network().opened();
-        accepted.closeFuture().addListener(closed -> loops.network().closed());
+        ConnectionLimit limit = loops.network().connectionLimit();
+        boolean fits = limit.opened(security.tls() != null);
+        accepted.closeFuture().addListener(closed -> {
+            loops.network().closed();
+            limit.closed(security.tls() != null);
+        });
         if (security.tls() != null) {
             TlsDetection.addTo(accepted.pipeline(), security.tls().get());
         }
-        Problem refusal = refusal(open);
+        Problem refusal = refusal(open, fits);
         ConnectionShedder.accepted(accepted, loops.network().now(), refusal != null);
         protocol.serve(loops.of(accepted.eventLoop()), accepted, refusal);
     }
 
-    private @Nullable Problem refusal(int open) {
+    private @Nullable Problem refusal(int open, boolean fits) {
         ConnectionLimit limit = loops.network().connectionLimit();
         if (!limit.accepts(open)) {
             return Refusals.tooManyConnections(
                     "The limit of " + limit.max() + " connections is reached.", "a larger --max-connections");
+        } else if (!fits) {
+            return Refusals.tooManyConnections(
+                    "The server has no memory for " + open + " connections.", "a larger --memory");
         }
         return descriptors.scarce()
                 ? Refusals.tooManyConnections(

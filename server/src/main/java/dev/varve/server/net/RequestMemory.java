@@ -145,6 +145,10 @@ public final class RequestMemory {
         return messageBytes > allocator.sureBytes(Purpose.REQUEST) / 8 && allocator.isWanted(Purpose.REQUEST);
     }
 
+    Allocator allocator() {
+        return allocator;
+    }
+
     /** The budget of uploads and downloads. See {@link TransferLease}. */
     FairBudget transfers() {
         return transfers;

@@ -57,6 +57,11 @@ final class Backlog {
         return inputBytes > FREE_BYTES;
     }
 
+    /** Returns the memory of the input and the parked commands that the budget does not cover. */
+    long unleasedBytes() {
+        return Math.max(0, inputBytes + parkedBytes - share.heldBytes());
+    }
+
     void add(ByteBuf bytes) {
         input.add(bytes);
         inputBytes += bytes.capacity();

@@ -40,6 +40,7 @@ final class CommandDecoder {
     private static final int ARGUMENT_BYTES_MAX = 512 << 20;
     private static final int STRANGER_ARGUMENTS_MAX = 10;
     private static final int LINE_END_BYTES = 2;
+    private static final int EMPTY_ARGUMENT_BYTES = "$0\r\n\r\n".length();
     private static final int SHORT_DIGITS_MAX = 7;
 
     /** The memory of an argument besides its bytes. */
@@ -409,6 +410,20 @@ final class CommandDecoder {
             }
         }
         return word.length <= NAME_BYTES_MAX;
+    }
+
+    /** Returns the most that the arguments take before {@link #grant} is called. Only an inline command is larger. */
+    long keptBytesMax() {
+        if (announced >= 0) { // The command waits for memory.
+            return bytes - announced;
+        }
+        return left > 0 || partial != null ? SMALL_BYTES_MAX : bytes;
+    }
+
+    /** Returns how many bytes of the current command are not decoded yet, at least. */
+    int missingBytes() {
+        long argumentBytes = partial == null ? 0 : (long) partial.length - filled + LINE_END_BYTES;
+        return Math.clamp(skipped + argumentBytes + (long) left * EMPTY_ARGUMENT_BYTES, 0, Integer.MAX_VALUE);
     }
 
     /** The number of bytes of the current command that have arrived, at least. */

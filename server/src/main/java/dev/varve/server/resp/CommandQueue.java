@@ -90,6 +90,11 @@ final class CommandQueue {
         return memoryBytes;
     }
 
+    /** Returns the memory of a transaction that is too small for the budget. */
+    long unleasedBytes() {
+        return memoryBytes <= FREE_BYTES ? memoryBytes : 0;
+    }
+
     /** Frees what the next command needs, so that the transaction does not wait for its own memory. */
     void leaveRoom(long commandBytes) {
         long leftBytes = connection.loop().network().memory().partBytes() - commandBytes;

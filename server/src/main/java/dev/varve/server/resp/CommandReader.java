@@ -151,6 +151,23 @@ final class CommandReader extends Intake {
         return heldBytes() > 0 || decoder.hasBegun() || backlog.hasInput();
     }
 
+    @Override
+    protected long unleasedBytes() {
+        long commandBytes = 0;
+        if (leaseBytes() == 0 && (decoder.hasBegun() || state() == State.MEMORY)) {
+            commandBytes = decoder.keptBytesMax();
+        }
+        return (input == null ? 0 : input.capacity())
+                + commandBytes
+                + backlog.unleasedBytes()
+                + connection.queue().unleasedBytes();
+    }
+
+    @Override
+    protected int missingBytes() {
+        return upload != null || state() == State.LINGER ? Integer.MAX_VALUE : decoder.missingBytes() - heldBytes();
+    }
+
     // ---- Decoding ----
 
     @Override

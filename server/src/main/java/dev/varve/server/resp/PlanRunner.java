@@ -460,7 +460,8 @@ final class PlanRunner {
                 + Pipeline.largeBytes(pipeline.commands)
                 + Pipeline.largeBytes(waiting);
         if ((heldBytes > 0 || backlog.holdsInput()) && !backlog.hurry(heldBytes)) {
-            pipeline.fail(Refusals.overloaded("Large commands hold the memory that the reply needs (--memory)."));
+            pipeline.fail(Refusals.overloaded(
+                    "Large commands hold the memory that the reply needs (--memory). Send the command again later."));
         }
     }
 

@@ -172,6 +172,11 @@ final class RespConnection extends Connection {
         return blocked;
     }
 
+    @Override
+    protected boolean waitsByChoice() {
+        return blocked != null;
+    }
+
     void setBlocked(@Nullable BlockedClient client) {
         blocked = client;
     }

@@ -171,6 +171,11 @@ class LineProtocolTest {
         }
 
         @Override
+        protected long unleasedBytes() {
+            return 0;
+        }
+
+        @Override
         protected boolean hasInput() {
             return !text.isEmpty();
         }

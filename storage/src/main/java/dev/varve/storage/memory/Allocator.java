@@ -126,7 +126,7 @@ public final class Allocator {
             case TRANSFER -> transferBytes;
             case REQUEST -> requestBytes;
             case PEER -> peerBytes;
-            case LOCK, WORK -> clientBytes - requestBytes;
+            case OBJECT, WORK -> clientBytes - requestBytes;
             case NODE -> capacityBytes - clientBytes;
         };
     }
@@ -257,7 +257,7 @@ public final class Allocator {
 
     private long bytesMax(Purpose purpose) {
         return switch (purpose) {
-            case REQUEST, LOCK, WORK -> clientBytes;
+            case REQUEST, OBJECT, WORK -> clientBytes;
             case TRANSFER, PEER, NODE -> UNLIMITED_BYTES;
         };
     }
@@ -266,11 +266,11 @@ public final class Allocator {
     @GuardedBy("this")
     private boolean fits(Account account, long bytes, boolean hasBegun) {
         long own = usedBytes(account.purpose);
-        long clients = usedBytes(Purpose.REQUEST) + usedBytes(Purpose.LOCK) + usedBytes(Purpose.WORK) + bytes;
+        long clients = usedBytes(Purpose.REQUEST) + usedBytes(Purpose.OBJECT) + usedBytes(Purpose.WORK) + bytes;
         boolean inHeap = clients + usedBytes(Purpose.NODE) <= capacityBytes;
         boolean inPart = own + bytes <= sureBytes(account.purpose);
         long peers = usedBytes(Purpose.PEER);
-        long expectedPeers = hasPeers && !hasBegun ? Math.max(peers, peerBytes) : peers;
+        long besideRequest = hasBegun ? peers : Math.max(peers, hasPeers ? peerBytes : 0) + usedBytes(Purpose.OBJECT);
         long freeBytes = capacityBytes - clients - usedBytes(Purpose.NODE) - peers;
         boolean besidePeers = freeBytes >= 0;
         long keptBytes = replicaExcessBytes() + unclaimedBytes();
@@ -284,8 +284,8 @@ public final class Allocator {
             case REQUEST ->
                 inHeap
                         && clients <= clientBytes
-                        && (own + bytes + expectedPeers <= requestBytes || own <= requestBytes / 4);
-            case LOCK -> inHeap && clients <= clientBytes;
+                        && (own + bytes + besideRequest <= requestBytes || own <= requestBytes / 4);
+            case OBJECT -> inHeap && clients <= clientBytes;
             case WORK ->
                 inHeap
                         && clients <= clientBytes
@@ -323,7 +323,7 @@ public final class Allocator {
     /** Only requests and their work can hold memory that an earlier waiter of their purpose needs. */
     @GuardedBy("this")
     private boolean holdsLine(Account waiter) {
-        long earlierBytes = usedBytes(Purpose.REQUEST) + usedBytes(Purpose.LOCK);
+        long earlierBytes = usedBytes(Purpose.REQUEST) + usedBytes(Purpose.OBJECT);
         if (waiter.purpose == Purpose.WORK && earlierBytes + waiter.wantedBytes > clientBytes) {
             return false; // A request must end first, and its work may be further back.
         }

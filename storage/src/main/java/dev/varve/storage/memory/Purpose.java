@@ -8,8 +8,8 @@ public enum Purpose {
     REQUEST,
     /** The large requests of other nodes, until they are answered. They wait for a moment at most. */
     PEER,
-    /** The keys that commands across shards lock. They have budgets, and share the part of {@link #WORK}. */
-    LOCK,
+    /** Connections, their input, and the keys that commands across shards lock. Requests and work get so much less. */
+    OBJECT,
     /** What a read, a write or a script needs while it runs. It may use all that requests leave. */
     WORK,
     /** Raft, flushes and merges. They have a reserve that clients cannot take, and may use all that clients leave. */

@@ -331,13 +331,23 @@ class AllocatorTest {
     }
 
     @Test
+    void requestsLeaveRoomForTheirWorkBesideManyConnections() {
+        holding(Purpose.OBJECT, 20);
+        holding(Purpose.REQUEST, 9);
+
+        assertThat(grants(Purpose.REQUEST, 4 * MIB)).isFalse();
+        assertThat(grants(Purpose.WORK, 43 * MIB)).isTrue();
+        assertThat(grants(Purpose.WORK, 44 * MIB)).isFalse();
+    }
+
+    @Test
     void theKeysOfACommandDoNotKeepItsRunFromCountingAsAlone() {
         allocator.expectPeers();
-        holding(Purpose.LOCK, 15);
-        holding(Purpose.LOCK, 15);
+        holding(Purpose.OBJECT, 15);
+        holding(Purpose.OBJECT, 15);
         holding(Purpose.WORK, 30);
 
-        assertThat(grants(Purpose.LOCK, 12 * MIB)).isTrue();
-        assertThat(grants(Purpose.LOCK, 13 * MIB)).isFalse();
+        assertThat(grants(Purpose.OBJECT, 12 * MIB)).isTrue();
+        assertThat(grants(Purpose.OBJECT, 13 * MIB)).isFalse();
     }
 }

@@ -50,18 +50,19 @@ final class FloodServers implements AutoCloseable {
     private final List<ServerProcess> processes = new ArrayList<>();
     private final Map<String, String> secrets = new ConcurrentHashMap<>();
     private final FloodKeys keys = new FloodKeys(this);
+    private @Nullable ClusterProcesses cluster;
     private @Nullable ShardUnrest unrest;
 
     FloodServers(int mebibytes) {
         this.mebibytes = mebibytes;
     }
 
-    void start(Path directory, boolean shards) throws IOException {
+    /** Starts the processes, without users or data. */
+    void launch(Path directory, boolean shards) throws IOException {
         List<String> names = ClusterProcesses.NAMES;
         for (int i = 0; i < (shards ? names.size() : 1); i++) {
             nodes.add(new Node(ControlGroup.withMemory((long) mebibytes << 20), FreePort.find(), new AtomicLong()));
         }
-        ClusterProcesses cluster = null;
         if (shards) {
             cluster = new ClusterProcesses(
                     directory,
@@ -75,6 +76,10 @@ final class FloodServers implements AutoCloseable {
             processes.add(new ServerProcess(directory, line -> command(nodes.getFirst(), line)));
             processes.getFirst().start();
         }
+    }
+
+    void start(Path directory, boolean shards) throws IOException {
+        launch(directory, shards);
         addUser("root", "{\"admin\":true}");
         addUser("greedy", "{\"admin\":true}");
         addUser("modest", "{\"write\":\"modest/\"}");
@@ -156,12 +161,14 @@ final class FloodServers implements AutoCloseable {
     }
 
     Wire connect(int node, boolean redis) throws IOException {
+        return new Wire(port(node, redis), null);
+    }
+
+    int port(int node, boolean redis) {
         int index = node % count();
-        return new Wire(
-                redis
-                        ? nodes.get(index).redisPort
-                        : URI.create(processes.get(index).url()).getPort(),
-                null);
+        return redis
+                ? nodes.get(index).redisPort
+                : URI.create(processes.get(index).url()).getPort();
     }
 
     boolean areAlive() {

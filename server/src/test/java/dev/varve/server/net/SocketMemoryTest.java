@@ -1,14 +1,15 @@
 package dev.varve.server.net;
 
-import static dev.varve.server.net.UnsentMemory.GRACE_NANOS;
+import static dev.varve.server.net.SocketMemory.GRACE_NANOS;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-class UnsentMemoryTest {
+class SocketMemoryTest {
 
     private static final Tenant ANN = Tenant.user("ann");
     private static final Tenant BOB = Tenant.user("bob");
@@ -16,12 +17,13 @@ class UnsentMemoryTest {
 
     private boolean scarce;
     private boolean wanted;
-    private final UnsentMemory memory = new UnsentMemory(800, () -> scarce, bytes -> wanted && bytes > 100);
+    private final SocketMemory memory =
+            new SocketMemory(new FairBudget(800, 0), () -> scarce, bytes -> wanted && bytes > 100, "Closed {} of {}");
     private final List<String> evicted = new ArrayList<>();
 
     /** Adds a client that has been slow for some seconds. */
     private void hold(String name, Tenant tenant, long bytes, int slowSeconds) {
-        UnsentMemory.Client client = new UnsentMemory.Client() {
+        SocketMemory.Client client = new SocketMemory.Client() {
             @Override
             public long promptNanos() {
                 return slowSeconds == 0 ? Long.MAX_VALUE / 2 : NOW - slowSeconds * GRACE_NANOS;

@@ -20,22 +20,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The memory of all bytes that wait for the sockets of clients. It is counted when a socket has not taken everything,
- * so a client that keeps up costs nothing. A full budget has three effects:
+ * The memory of the bytes that wait at the sockets of clients. A node has one for output ({@link OutputMeter}), and one
+ * for input ({@link InputMeter}). Bytes count only when they stay, so a client that keeps up costs nothing. A full
+ * budget has three effects:
  *
  * <ol>
- *   <li>Tenants get no further answers or messages, unless they hold little. Clients that read then free the memory.
+ *   <li>Tenants cause no further bytes, unless they hold little. Clients that go on then free the memory.
  *   <li>The slowest clients of the heaviest tenant are closed, if they have been slow for a second.
- *   <li>Answers that were under way can exceed the budget. At one and a half times its size, nobody gets that second.
+ *   <li>Bytes that were under way can exceed the budget. At one and a half times its size, nobody gets that second.
  * </ol>
  *
  * <p>Large messages also hold memory of the allocator. Their slow clients are closed if other work waits for it.
  *
  * <p>Thread-safe.
  */
-final class UnsentMemory {
+final class SocketMemory {
 
-    private static final Logger logger = LoggerFactory.getLogger(UnsentMemory.class);
+    private static final Logger logger = LoggerFactory.getLogger(SocketMemory.class);
 
     /** A client that was prompt within this time is not slow. */
     static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -46,7 +47,7 @@ final class UnsentMemory {
     /** A connection, as the budget sees it. Its methods are called on any thread. */
     interface Client {
 
-        /** When the client last read promptly. */
+        /** When the client was last prompt. */
         long promptNanos();
 
         /** What the client's unread messages hold in the allocator. */
@@ -66,6 +67,7 @@ final class UnsentMemory {
     private final FairBudget budget;
     private final BooleanSupplier scarce;
     private final LongPredicate blocking;
+    private final String closing;
 
     /** That of the budget, or a quarter of it while direct memory is scarce. Written under the lock. */
     private volatile long capacity;
@@ -90,12 +92,14 @@ final class UnsentMemory {
     /**
      * @param scarce tells whether the memory from which buffers come is running out
      * @param blocking tells whether messages of this size are in the way of other work
+     * @param closing the line of the log for closed connections, with places for their number and for the capacity
      */
-    UnsentMemory(long capacityBytes, BooleanSupplier scarce, LongPredicate blocking) {
+    SocketMemory(FairBudget budget, BooleanSupplier scarce, LongPredicate blocking, String closing) {
+        this.closing = closing;
         this.scarce = scarce;
         this.blocking = blocking;
-        this.capacity = capacityBytes;
-        this.budget = new FairBudget(capacityBytes, 0);
+        this.capacity = budget.capacity();
+        this.budget = budget;
     }
 
     /**
@@ -119,16 +123,19 @@ final class UnsentMemory {
         return usedBytes >= capacity;
     }
 
-    /**
-     * Returns whether a tenant may cause more output. A quarter beyond the capacity is for those who hold little. A
-     * user who holds nothing always may. That does not hold for single connections, since thousands begin at once.
-     */
+    /** Returns whether the quarter beyond the capacity is used up too. */
+    boolean isOverdrawn() {
+        return usedBytes >= capacity + capacity / 4;
+    }
+
+    /** Returns whether a tenant is a user who holds nothing. Single connections are not: thousands begin at once. */
+    boolean isSpared(Tenant tenant) {
+        return tenant.connection() == 0 && budget.held(tenant) == 0;
+    }
+
+    /** Returns whether a tenant may cause more output. A quarter beyond the capacity is for those who hold little. */
     boolean hasRoom(Tenant tenant) {
-        if (!isFull()) {
-            return true;
-        }
-        long held = budget.held(tenant);
-        return (held == 0 && tenant.connection() == 0) || held < (capacity + capacity / 4 - usedBytes) / 2;
+        return !isFull() || isSpared(tenant) || budget.held(tenant) < (capacity + capacity / 4 - usedBytes) / 2;
     }
 
     /** Sets the memory that a client holds, in place of the earlier amount. */
@@ -148,10 +155,12 @@ final class UnsentMemory {
 
     /** Evicts slow clients if the budget is full, or if their messages are in the way. Called some times a second. */
     synchronized void relieve(long now) {
-        if (isFull()) {
-            evict(capacity - capacity / 8, GRACE_NANOS, now);
-        } else if (usedBytes > 0) {
-            evictSubscriber(now);
+        if (charges.keySet().stream().anyMatch(client -> now - client.promptNanos() >= GRACE_NANOS)) {
+            if (isFull()) {
+                evict(capacity - capacity / 8, GRACE_NANOS, now);
+            } else {
+                evictSubscriber(now);
+            }
         }
         log(now);
     }
@@ -215,11 +224,7 @@ final class UnsentMemory {
     @GuardedBy("this")
     private void log(long now) {
         if (unlogged > 0 && (loggedNanos == null || now - loggedNanos >= GRACE_NANOS)) {
-            logger.info(
-                    "Closed {} connections that read too slowly, because unsent answers and messages have filled"
-                            + " their {} bytes, or the memory for requests (--memory)",
-                    unlogged,
-                    capacity);
+            logger.info(closing, unlogged, capacity);
             unlogged = 0;
             loggedNanos = now;
         }
