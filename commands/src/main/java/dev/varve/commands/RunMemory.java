@@ -26,7 +26,7 @@ abstract class RunMemory extends RunBudget {
     /** A row may exceed the limit for a value by its own fields, such as a deadline. */
     private static final int ROW_MARGIN_BYTES = 1 << 10;
 
-    /** What a command reads or returns may exceed its limit by this part. A reply has a key beside the value. */
+    /** What a command reads, returns or holds may exceed its limit by this part. A value comes with a key. */
     private static final int MARGIN_DIVISOR = 64;
 
     private final ValueMemory memory;
@@ -264,7 +264,7 @@ abstract class RunMemory extends RunBudget {
     void hold(long bytes) {
         ValueMemory.Share share = Objects.requireNonNull(command.valueShare);
         long all = withKeys(bytes);
-        if (large && all > memory.runBytesMax()) {
+        if (large && all > memory.runBytesMax() + memory.runBytesMax() / MARGIN_DIVISOR) {
             throw tooLarge(memory.runBytesMax());
         } else if (!memory.tryTakeTurn(share, all, large || hasLargeValue)) {
             throw stop(Wait.MEMORY);

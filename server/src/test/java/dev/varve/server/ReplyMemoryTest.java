@@ -136,6 +136,23 @@ class ReplyMemoryTest {
     }
 
     @Test
+    void aScriptOrTransactionSetsAStringOfTheValueLimit() throws IOException {
+        assertThat(first.call("MSET", "a", VALUE, "b", "1")).isEqualTo("+OK");
+        assertThat(first.call("EVAL", "return redis.call('set', KEYS[1], ARGV[1])", "1", "a", VALUE))
+                .isEqualTo("+OK");
+        first.call("MULTI");
+        first.call("SET", "a", VALUE);
+        first.call("EXPIRE", "a", "100");
+        assertThat(first.call("EXEC")).doesNotStartWith("-");
+    }
+
+    /** Its bytes are skipped, so they must not count as the input of its connection. */
+    @Test
+    void aCommandThatIsTooLargeGetsItsError() throws IOException {
+        assertThat(first.call("HSET", "hash", "a", VALUE.repeat(3))).startsWith("-ERR the command has ");
+    }
+
+    @Test
     void aLoneTransactionDoesNotWaitForItsOwnMemory() throws IOException {
         first.call("MULTI");
         for (int i = 0; i < 7; i++) {

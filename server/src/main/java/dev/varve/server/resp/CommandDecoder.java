@@ -414,7 +414,9 @@ final class CommandDecoder {
 
     /** Returns the most that the arguments take before {@link #grant} is called. Only an inline command is larger. */
     long keptBytesMax() {
-        if (announced >= 0) { // The command waits for memory.
+        if (dropped) {
+            return 0;
+        } else if (announced >= 0) { // The command waits for memory.
             return bytes - announced;
         }
         return left > 0 || partial != null ? SMALL_BYTES_MAX : bytes;
