@@ -83,6 +83,7 @@ final class ClientPorts {
                 new RequestMemory(
                         options.requestMemoryBytes(), HttpListener.bodyBytesMax(limits), environment.allocator()),
                 options.maxConnections(),
+                tls != null,
                 environment.ticker()::nanos,
                 environment.wallClock());
         network.traffic().slow().setThreshold(options.insight().slowRequest());

@@ -153,6 +153,20 @@ class ReplyMemoryTest {
     }
 
     @Test
+    void anInlineCommandWaitsForTheMemoryOfItsWords() throws IOException {
+        Allocator allocator = Accounts.of(server);
+        try (Account others = allocator.open(Purpose.REQUEST)) {
+            others.charge(allocator.sureBytes(Purpose.REQUEST));
+            first.write(("RPUSH list" + " a".repeat(30_000) + "\r\n").getBytes(ISO_8859_1));
+            Eventually.until("the command waits", () -> allocator.isWanted(Purpose.REQUEST));
+        }
+        assertThat(first.reply()).isEqualTo(":30000");
+        first.write(("SET a \"" + "a ".repeat(200) + "\"\r\n").getBytes(ISO_8859_1));
+        assertThat(first.reply()).isEqualTo("+OK");
+        assertThat(first.call("STRLEN", "a")).isEqualTo(":400");
+    }
+
+    @Test
     void aLoneTransactionDoesNotWaitForItsOwnMemory() throws IOException {
         first.call("MULTI");
         for (int i = 0; i < 7; i++) {

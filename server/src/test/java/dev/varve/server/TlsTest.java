@@ -443,7 +443,7 @@ class TlsTest {
         try (VarveServer server = VarveServer.start(
                 options().build(),
                 new Environment(real.files(), real.ticker(), real.wallClock(), real.random(), 96 << 20))) {
-            long count = Accounts.of(server).clientBytes() / 7 * 5 / (12 << 10);
+            long count = Accounts.of(server).clientBytes() / 3 * 2 / (12 << 10);
             while (open.size() < count) {
                 open.add(
                         new Socket(address(server).getAddress(), address(server).getPort()));

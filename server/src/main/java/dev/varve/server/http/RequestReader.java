@@ -34,9 +34,6 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     /** A longer request head counts against the memory while it arrives. */
     private static final int FREE_HEAD_BYTES = 16 << 10;
 
-    /** A request that waits for its lease counts so much: its objects, and the read that brings the next request. */
-    private static final int WAITING_BYTES = 8 << 10;
-
     /** The keys of a longer request line count against the memory until the request ends. */
     private static final int SHORT_LINE_BYTES_MAX = 1 << 10;
 
@@ -102,8 +99,7 @@ final class RequestReader extends Intake implements RequestDecoder.Intake {
     @Override
     protected long unleasedBytes() {
         long keyBytes = request != null && decoder.lineBytes() > SHORT_LINE_BYTES_MAX ? 2L * decoder.lineBytes() : 0;
-        long waitingBytes = state() == State.MEMORY ? WAITING_BYTES : 0;
-        return Math.max(0, decoder.memoryBytes() + keyBytes + waitingBytes - headMemory.heldBytes());
+        return Math.max(0, decoder.memoryBytes() + keyBytes - headMemory.heldBytes());
     }
 
     @Override

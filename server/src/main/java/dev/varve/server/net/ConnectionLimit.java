@@ -12,7 +12,7 @@ import java.util.function.BooleanSupplier;
  * Shares the limit of connections between users. The user of a connection is known only after it was accepted. So a
  * server with users accepts some connections beyond the limit, and keeps those whose users have few.
  *
- * <p>It also counts the memory of idle connections, which large requests then lack. Thread-safe.
+ * <p>The memory can lower the limit. Large requests lack the memory of the open connections. Thread-safe.
  */
 public final class ConnectionLimit {
 
@@ -25,22 +25,22 @@ public final class ConnectionLimit {
     private static final long FREE_BYTES = 2 << 20;
 
     private final int max;
+    private final String option;
     private final int reserve;
     private final FairBudget byUser;
-    private volatile BooleanSupplier hasUsers = () -> false;
-
     private final Account memory;
-
-    /** With the smallest heap of 96 MiB, the default number of connections fits, and leaves 17 MiB to requests. */
-    private final long bytesMax;
+    private final int connectionBytes;
+    private volatile BooleanSupplier hasUsers = () -> false;
 
     @GuardedBy("this")
     private long openBytes;
 
-    ConnectionLimit(int max, Allocator allocator) {
+    ConnectionLimit(int wanted, boolean hasTls, Allocator allocator) {
         this.memory = allocator.open(Purpose.OBJECT);
-        this.bytesMax = allocator.clientBytes() / 7 * 5;
-        this.max = max;
+        this.connectionBytes = hasTls ? TLS_BYTES : PLAIN_BYTES;
+        // The default number of plain connections fits into the smallest heap of 96 MiB.
+        this.max = Math.clamp(allocator.clientBytes() / 3 * 2 / connectionBytes, 1, wanted);
+        this.option = max < wanted ? "--memory" : "--max-connections";
         this.reserve = max / 16;
         this.byUser = new FairBudget(max, reserve);
     }
@@ -55,24 +55,20 @@ public final class ConnectionLimit {
         return max;
     }
 
+    /** The option that raises {@link #max}. */
+    String option() {
+        return option;
+    }
+
+    /** Counts the memory of connections that have opened, or with a negative number that have closed. */
+    synchronized void charge(int connections) {
+        openBytes += (long) connections * connectionBytes;
+        memory.settle(Math.max(0, openBytes - FREE_BYTES));
+    }
+
     /** Returns whether the last of so many open connections may send a request. */
     boolean accepts(int open) {
         return open <= max || (open - max <= reserve && hasUsers.getAsBoolean());
-    }
-
-    /** Counts the memory of a new connection. Returns false if it is too much, so that it must be closed soon. */
-    boolean opened(boolean hasTls) {
-        return count(hasTls ? TLS_BYTES : PLAIN_BYTES) <= bytesMax;
-    }
-
-    void closed(boolean hasTls) {
-        count(hasTls ? -TLS_BYTES : -PLAIN_BYTES);
-    }
-
-    private synchronized long count(int bytes) {
-        openBytes += bytes;
-        memory.settle(Math.max(0, openBytes - FREE_BYTES));
-        return openBytes;
     }
 
     /** Counts a connection for its user. Returns false if that user cannot have more. */

@@ -160,9 +160,8 @@ final class ConnectionTimeouts {
         }
         checkUnanswered(connection, now);
         if (connection.isPaused()) {
-            lastReceivedNanos = now;
             headBeganNanos = now;
-            bodyBeganNanos += passedNanos;
+            bodyBeganNanos = now;
         }
         switch (intake.state()) {
             case HEAD -> checkHead(connection, now);

@@ -141,21 +141,24 @@ public final class EventLoopContext {
         }
     }
 
-    /** Queues a connection that is not read for lack of memory. One that holds memory goes first. */
-    void awaitInput(InputMeter connection) {
-        (connection.hasBegun() ? pausedWithin : paused).add(connection);
+    /** Queues a connection that is not read for lack of memory. One that is within a request goes first. */
+    void awaitInput(InputMeter connection, boolean isWithin) {
+        (isWithin ? pausedWithin : paused).add(connection);
     }
 
     /**
      * Lets some of these connections read, as far as there is memory.
      *
-     * @param finishing so many may finish their requests even if there is none, which then frees some
+     * @param finishing so many may go on even if there is none, so that nobody waits for ever
      */
     void resumeInput(int finishing) {
         for (int i = 0; i < RESUMED_MAX; i++) {
             if (!pausedWithin.isEmpty() && (i < finishing || !network.input().isOverdrawn())) {
                 pausedWithin.remove().takeTurn(i < finishing);
-            } else if (!paused.isEmpty() && !network.input().isFull()) {
+            } else if (!paused.isEmpty()
+                    && !(i < finishing
+                            ? network.input().isOverdrawn()
+                            : network.input().isFull())) {
                 paused.remove().takeTurn(false);
             } else {
                 return;

@@ -1,5 +1,6 @@
 package dev.varve.server.net;
 
+import dev.varve.commands.sharing.Tenant;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.channel.ChannelConfig;
@@ -19,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>A connection reads only the rest of the request that it has begun.
  *   <li>Of its next request it reads a <em>probe</em>. A request that is shorter than that is served as usual.
  *   <li>Otherwise it queues in its {@link EventLoopContext}, and the rest of the request stays in its socket.
- *   <li>It is closed if it holds memory, and its client keeps it waiting.
+ *   <li>It is closed if it holds memory while its client is silent, or for longer than a request may take.
  * </ul>
  *
  * <p>It is a handler before TLS. Belongs to the connection's event loop.
@@ -52,13 +53,19 @@ final class InputMeter extends ChannelDuplexHandler implements SocketMemory.Clie
     /** The probe of a connection that is in the queue; otherwise null. */
     private @Nullable ByteBuf probe;
 
+    /** Whether it has queued among those that are within a request. */
+    private boolean isWithin;
+
     /** Whether the begun request may go on although the memory is overdrawn. */
     private boolean finishes;
 
     /** The round of the loop in which reading from the socket was last stopped or resumed. */
     private long resumedRound = -1;
 
-    private boolean isSilent;
+    /** When the connection last held nothing, or the memory had room. */
+    private long harmlessNanos;
+
+    private boolean isSlow;
     private volatile long promptNanos;
     private volatile boolean evicted;
 
@@ -86,7 +93,10 @@ final class InputMeter extends ChannelDuplexHandler implements SocketMemory.Clie
 
     private boolean mayGoOn() {
         boolean fillsLease = connection.intake().state() == Intake.State.BODY && isPlain();
-        return hasBegun() ? fillsLease || finishes || !memory.isOverdrawn() : memory.isSpared(connection.tenant());
+        Tenant tenant = connection.tenant();
+        return hasBegun()
+                ? fillsLease || finishes || !memory.isOverdrawn()
+                : tenant.connection() == 0 && memory.hasRoom(tenant);
     }
 
     private boolean isPlain() {
@@ -100,7 +110,7 @@ final class InputMeter extends ChannelDuplexHandler implements SocketMemory.Clie
     }
 
     /** Returns whether only more input lets the connection free its memory. */
-    boolean hasBegun() {
+    private boolean hasBegun() {
         return switch (connection.intake().state()) {
             case BODY, LINGER -> true;
             case HEAD -> chargedBytes > 0 && connection.canBegin();
@@ -115,7 +125,8 @@ final class InputMeter extends ChannelDuplexHandler implements SocketMemory.Clie
             probe = ByteToMessageDecoder.MERGE_CUMULATOR.cumulate(reading.alloc(), probe, bytes);
         } else if (probes && (bytes.readableBytes() >= PROBE_BYTES || connection.mayBeginTls())) {
             probe = bytes;
-            connection.loop().awaitInput(this);
+            isWithin = hasBegun();
+            connection.loop().awaitInput(this, isWithin);
             apply();
         } else {
             reading.fireChannelRead(bytes);
@@ -148,6 +159,10 @@ final class InputMeter extends ChannelDuplexHandler implements SocketMemory.Clie
     void setWanted(boolean isWanted) {
         wanted = isWanted;
         measure();
+        if (probe != null && !isWithin && hasBegun()) {
+            isWithin = true;
+            connection.loop().awaitInput(this, true);
+        }
         apply();
     }
 
@@ -197,10 +212,12 @@ final class InputMeter extends ChannelDuplexHandler implements SocketMemory.Clie
         }
         long now = connection.loop().now();
         long silentNanos = now - connection.timeouts().lastActiveNanos();
-        boolean wasSilent = isSilent;
-        isSilent = silentNanos > (waitsForServer() ? connection.requestNanos() : PATIENCE_NANOS);
-        if (!isSilent || !wasSilent) { // Another loop must not blame the client while this loop is late.
-            promptNanos = isSilent ? now : now + connection.requestNanos();
+        harmlessNanos = chargedBytes > 0 && memory.isFull() ? harmlessNanos : now;
+        boolean wasSlow = isSlow;
+        isSlow = silentNanos > (waitsForServer() ? connection.requestNanos() : PATIENCE_NANOS)
+                || now - harmlessNanos > connection.requestNanos();
+        if (!isSlow || !wasSlow) { // Another loop must not blame the client while this loop is late.
+            promptNanos = isSlow ? now : now + connection.requestNanos();
         }
         long bytes = Math.ceilDiv(held, STEP_BYTES) * STEP_BYTES;
         if (bytes != chargedBytes) {
@@ -212,7 +229,7 @@ final class InputMeter extends ChannelDuplexHandler implements SocketMemory.Clie
     private boolean waitsForServer() {
         Intake.State state = connection.intake().state();
         boolean works = !connection.allAnswered() || (state != Intake.State.HEAD && state != Intake.State.BODY);
-        return probe != null || (works && connection.channel().isWritable() && !connection.waitsByChoice());
+        return (probe != null || works) && connection.channel().isWritable() && !connection.waitsByChoice();
     }
 
     @Override

@@ -52,7 +52,7 @@ public final class MemoryShare {
         if ((!urgent && bytes > memory.shareBytes())
                 || !(urgent
                         ? RequestMemory.tryGrow(memory.large(), tenant, more)
-                        : memory.large().tryTake(tenant, more))) {
+                        : memory.large().tryTake(tenant, more) || (heldBytes > 0 && memory.tryExtend(tenant, more)))) {
             return false;
         }
         heldBytes += more;

@@ -43,7 +43,12 @@ public final class NetworkContext {
      * @param wallClock the clock for times that people read
      */
     public NetworkContext(
-            Timeouts timeouts, RequestMemory memory, int connectionsMax, LongSupplier ticker, InstantSource wallClock) {
+            Timeouts timeouts,
+            RequestMemory memory,
+            int connectionsMax,
+            boolean hasTls,
+            LongSupplier ticker,
+            InstantSource wallClock) {
         this.timeouts = timeouts;
         this.memory = memory;
         this.unsent = new SocketMemory(
@@ -55,11 +60,11 @@ public final class NetworkContext {
         this.input = new SocketMemory(
                 new FairBudget(Math.max(INPUT_BYTES_MIN, memory.capacityBytes() / 4), 0)
                         .chargeTo(memory.allocator(), Purpose.OBJECT),
-                SocketMemory::isDirectMemoryScarce,
+                () -> false,
                 _ -> false,
                 "Closed {} connections in the middle of a request or transaction, because such input has filled its {}"
                         + " bytes (--memory)");
-        this.connectionLimit = new ConnectionLimit(connectionsMax, memory.allocator());
+        this.connectionLimit = new ConnectionLimit(connectionsMax, hasTls, memory.allocator());
         this.ticker = ticker;
         this.lastTenant = new AtomicLong((wallClock.millis() << 20) ^ (ticker.getAsLong() & 0xFFFFF));
         this.anonymousClients = new AnonymousClients(wallClock);
@@ -157,10 +162,12 @@ public final class NetworkContext {
     }
 
     int opened() {
+        connectionLimit.charge(1);
         return connections.incrementAndGet();
     }
 
     void closed() {
+        connectionLimit.charge(-1);
         connections.decrementAndGet();
     }
 

@@ -68,28 +68,20 @@ public final class Port {
 
     private void accept(SocketChannel accepted) {
         int open = loops.network().opened();
-        ConnectionLimit limit = loops.network().connectionLimit();
-        boolean fits = limit.opened(security.tls() != null);
-        accepted.closeFuture().addListener(closed -> {
-            loops.network().closed();
-            limit.closed(security.tls() != null);
-        });
+        accepted.closeFuture().addListener(closed -> loops.network().closed());
         if (security.tls() != null) {
             TlsDetection.addTo(accepted.pipeline(), security.tls().get());
         }
-        Problem refusal = refusal(open, fits);
+        Problem refusal = refusal(open);
         ConnectionShedder.accepted(accepted, loops.network().now(), refusal != null);
         protocol.serve(loops.of(accepted.eventLoop()), accepted, refusal);
     }
 
-    private @Nullable Problem refusal(int open, boolean fits) {
+    private @Nullable Problem refusal(int open) {
         ConnectionLimit limit = loops.network().connectionLimit();
         if (!limit.accepts(open)) {
             return Refusals.tooManyConnections(
-                    "The limit of " + limit.max() + " connections is reached.", "a larger --max-connections");
-        } else if (!fits) {
-            return Refusals.tooManyConnections(
-                    "The server has no memory for " + open + " connections.", "a larger --memory");
+                    "The limit of " + limit.max() + " connections is reached.", "a larger " + limit.option());
         }
         return descriptors.scarce()
                 ? Refusals.tooManyConnections(

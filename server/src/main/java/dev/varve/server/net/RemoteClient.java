@@ -92,7 +92,8 @@ public final class RemoteClient {
             throw new ServiceException(
                     ServiceException.Kind.OVERLOADED,
                     "the limit of " + limit.max()
-                            + " connections is reached. Use fewer connections, or start the server with a larger --max-connections");
+                            + " connections is reached. Use fewer connections, or start the server with a larger "
+                            + limit.option());
         }
         counted = user;
         return caller;

@@ -78,6 +78,11 @@ public final class RequestMemory {
         return budget.tryOverdraw(tenant, bytes, budget.capacity());
     }
 
+    /** Like {@link #tryGrow}, for large memory within the capacity, and only if nobody waits for it. */
+    boolean tryExtend(Tenant tenant, long bytes) {
+        return large.waiting() == 0 && !allocator.isWanted(Purpose.REQUEST) && large.tryOverdraw(tenant, bytes, 0);
+    }
+
     /** Serves a request out of turn, within the bound of {@link #tryGrow}. */
     static void hurry(FairBudget budget, FairBudget.Waiter waiter) {
         budget.hurry(waiter, budget.capacity());

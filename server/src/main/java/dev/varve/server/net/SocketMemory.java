@@ -128,14 +128,16 @@ final class SocketMemory {
         return usedBytes >= capacity + capacity / 4;
     }
 
-    /** Returns whether a tenant is a user who holds nothing. Single connections are not: thousands begin at once. */
-    boolean isSpared(Tenant tenant) {
-        return tenant.connection() == 0 && budget.held(tenant) == 0;
-    }
-
-    /** Returns whether a tenant may cause more output. A quarter beyond the capacity is for those who hold little. */
+    /**
+     * Returns whether a tenant may cause more bytes. A quarter beyond the capacity is for those who hold little. A
+     * user who holds nothing always may. That does not hold for single connections, since thousands begin at once.
+     */
     boolean hasRoom(Tenant tenant) {
-        return !isFull() || isSpared(tenant) || budget.held(tenant) < (capacity + capacity / 4 - usedBytes) / 2;
+        if (!isFull()) {
+            return true;
+        }
+        long held = budget.held(tenant);
+        return (held == 0 && tenant.connection() == 0) || held < (capacity + capacity / 4 - usedBytes) / 2;
     }
 
     /** Sets the memory that a client holds, in place of the earlier amount. */

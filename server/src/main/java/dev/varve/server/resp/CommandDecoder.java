@@ -8,7 +8,6 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
-import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
@@ -73,6 +72,9 @@ final class CommandDecoder {
     /** The length of the next argument, whose bytes have no place yet; -1 if it is not known. */
     private int announced = -1;
 
+    /** The line of an inline command, until there is memory for its words. */
+    private byte @Nullable [] inline;
+
     /** The argument that is being read, and how many of its bytes have arrived. */
     private byte @Nullable [] partial;
 
@@ -129,6 +131,11 @@ final class CommandDecoder {
                 if (!fill(partial, in)) {
                     return State.INPUT;
                 }
+            } else if (inline != null) {
+                if (chargedBytes() > granted) {
+                    return State.MEMORY;
+                }
+                split(inline);
             } else if (announced >= 0) {
                 if (!dropped && chargedBytes() > granted) {
                     return State.MEMORY;
@@ -174,14 +181,14 @@ final class CommandDecoder {
                 return false;
             }
             if (!array) {
-                List<byte[]> words = InlineCommand.split(line);
                 clear();
-                for (byte[] word : words) {
-                    add(word);
-                    bytes += (long) word.length + ARRAY_BYTES;
+                total = InlineCommand.wordsMax(line);
+                bytes = line.length + (long) total * ARRAY_BYTES;
+                begun = total > 0;
+                if (begun) {
+                    inline = line;
+                    in.readerIndex(in.readerIndex() - 1); // The caller goes on only while there is input.
                 }
-                total = count;
-                begun = count > 0;
                 return true;
             }
             Long number = Numbers.parse(Arrays.copyOfRange(line, 1, line.length));
@@ -198,6 +205,17 @@ final class CommandDecoder {
         total = left;
         begun = left > 0;
         return true;
+    }
+
+    /** Makes the arguments of an inline command, which can take many times the memory of its line. */
+    private void split(byte[] line) throws ProtocolException {
+        endInline();
+        InlineCommand.split(line).forEach(this::add);
+    }
+
+    private void endInline() {
+        skipped += inline == null ? 0 : 1;
+        inline = null;
     }
 
     private boolean readLength(ByteBuf in, boolean stranger) throws ProtocolException {
@@ -412,10 +430,12 @@ final class CommandDecoder {
         return word.length <= NAME_BYTES_MAX;
     }
 
-    /** Returns the most that the arguments take before {@link #grant} is called. Only an inline command is larger. */
+    /** Returns the most that the arguments take before {@link #grant} is called. */
     long keptBytesMax() {
         if (dropped) {
             return 0;
+        } else if (inline != null) {
+            return inline.length;
         } else if (announced >= 0) { // The command waits for memory.
             return bytes - announced;
         }
@@ -459,6 +479,7 @@ final class CommandDecoder {
         droppedMayExceedValue = mayExceedValue();
         dropped = true;
         partial = null;
+        endInline();
         byte[] name = count == 0 || arguments[0].length > NAME_BYTES_MAX ? NO_NAME : arguments[0];
         forgetArguments();
         add(name);

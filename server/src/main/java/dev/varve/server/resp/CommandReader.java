@@ -165,7 +165,9 @@ final class CommandReader extends Intake {
 
     @Override
     protected int missingBytes() {
-        return upload != null || state() == State.LINGER ? Integer.MAX_VALUE : decoder.missingBytes() - heldBytes();
+        return upload != null || state() == State.LINGER
+                ? Integer.MAX_VALUE
+                : Math.max(decoder.missingBytes() - heldBytes(), heldBytes()); // The reads of a long line double.
     }
 
     // ---- Decoding ----
@@ -276,6 +278,7 @@ final class CommandReader extends Intake {
         } catch (ProtocolException e) {
             overflow = null;
             abandon();
+            decoder.drop();
             connection.takeNoMore();
             connection.answerError("ERR Protocol error: " + e.getMessage());
             return true;

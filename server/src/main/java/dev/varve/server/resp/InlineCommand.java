@@ -37,6 +37,15 @@ final class InlineCommand {
         return new InlineCommand(line).words();
     }
 
+    /** Returns how many words a line has if it has no quotes. */
+    static int wordsMax(byte[] line) {
+        int words = 0;
+        for (int i = 0; i < line.length; i++) {
+            words += !isSpace(line[i]) && (i == 0 || isSpace(line[i - 1])) ? 1 : 0;
+        }
+        return words;
+    }
+
     private List<byte[]> words() throws ProtocolException {
         List<byte[]> words = new ArrayList<>();
         while (true) {

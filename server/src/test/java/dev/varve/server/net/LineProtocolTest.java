@@ -48,6 +48,7 @@ class LineProtocolTest {
             Timeouts.defaults().withRequest(Duration.ofSeconds(2)),
             new RequestMemory(1 << 20, 1 << 10, Allocator.unlimited()),
             2,
+            false,
             time::nanos,
             InstantSource.system());
     private final EventLoops loops = new EventLoops(network, 1);

@@ -9,10 +9,13 @@ import java.net.Socket;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -98,12 +101,57 @@ class CrowdTest {
         System.out.println("crowd: " + servers.takePeaks() + " MiB, " + seconds + " s: " + crowd);
     }
 
+    /** The connection stays open for some seconds after its error. */
+    @Test
+    void aMalformedCommandKeepsNoArguments(@TempDir Path directory) throws IOException {
+        servers.launch(directory, false);
+        String sound = command("ECHO", "x".repeat(8_000_000), "y");
+        byte[] malformed = (sound.substring(0, sound.lastIndexOf('$')) + "?").getBytes(ISO_8859_1);
+        for (int i = 0; i < 32; i++) {
+            Socket socket = connect(true);
+            socket.getOutputStream().write(malformed);
+            assertThat(socket.getInputStream().readAllBytes()).asString().startsWith("-ERR Protocol error");
+        }
+        servers.assertSound();
+    }
+
+    /** These clients are never silent, and hold more than the budget for input. */
+    @Test
+    void clientsThatKeepTheirInputDoNotShutOthersOut(@TempDir Path directory) throws Exception {
+        servers.launch(directory, false);
+        for (int i = 0; i < 560; i++) {
+            connect(true).getOutputStream().write(command("WATCH", VALUE).getBytes(ISO_8859_1));
+        }
+        try (Wire modest = servers.connect(0, true)) {
+            FutureTask<Wire.Answer> set = new FutureTask<>(() -> modest.call("SET", "modest", VALUE));
+            Flood.THREADS.execute(set);
+            while (!set.isDone()) {
+                sockets.forEach(CrowdTest::ping);
+                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(300));
+            }
+            assertThat(set.get()).hasToString("+OK");
+        }
+    }
+
+    private static void ping(Socket socket) {
+        try {
+            socket.getOutputStream().write(command("PING").getBytes(ISO_8859_1));
+        } catch (IOException _) {
+            // The server may close it.
+        }
+    }
+
+    private Socket connect(boolean toRedis) throws IOException {
+        Socket socket = new Socket(InetAddress.getLoopbackAddress(), servers.port(0, toRedis));
+        sockets.add(socket);
+        socket.setSoLinger(true, 0);
+        socket.setSoTimeout((int) TimeUnit.MINUTES.toMillis(2));
+        return socket;
+    }
+
     private void send(Crowd crowd) throws IOException {
         for (int i = 0; i < CONNECTIONS; i++) {
-            Socket socket = new Socket(InetAddress.getLoopbackAddress(), servers.port(0, crowd.isRedis));
-            sockets.add(socket);
-            socket.setSoLinger(true, 0);
-            socket.setSoTimeout((int) TimeUnit.MINUTES.toMillis(2));
+            connect(crowd.isRedis);
         }
         for (Socket socket : sockets) {
             socket.getOutputStream().write(crowd.request);
