@@ -4,20 +4,41 @@ import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Native memory for a call: for errno, and for bytes copied from or to the heap. Freed by the garbage collector.
  */
 final class CallMemory {
 
-    private static final int SMALLEST_BYTES = 16 << 10;
+    /** A pool keeps one such object for each of many threads, so the memory for more is only borrowed. */
+    private static final int OWN_BYTES = 16 << 10;
 
     /** Larger transfers are split. */
     private static final int LARGEST_BYTES = 256 << 10;
 
+    private static final int BORROWERS_MAX = 64;
+
     final MemorySegment state = Arena.ofAuto().allocate(LinuxFunctions.STATE_LAYOUT);
     final MemorySegment iovec = Arena.ofAuto().allocate(16, 8);
+    private final BufferPool large;
+    private MemorySegment own = MemorySegment.NULL;
+    private @Nullable ByteBuffer borrowed;
+
+    /** The memory of the last piece. */
     private MemorySegment bytes = MemorySegment.NULL;
+
+    /** @param large see {@link #newPool} */
+    CallMemory(BufferPool large) {
+        this.large = large;
+    }
+
+    /** Returns a pool for large pieces. It keeps only as many as have been in use at once. */
+    static BufferPool newPool() {
+        BufferPool pool = new BufferPool(LARGEST_BYTES);
+        pool.keepUpTo((long) BORROWERS_MAX * LARGEST_BYTES);
+        return pool;
+    }
 
     int errno() {
         return LinuxFunctions.errno(state);
@@ -59,9 +80,22 @@ final class CallMemory {
 
     private MemorySegment room(int wanted) {
         int size = Math.min(wanted, LARGEST_BYTES);
-        if (bytes.byteSize() < size) {
-            bytes = Arena.ofAuto().allocate(Math.max(SMALLEST_BYTES, Integer.highestOneBit(2 * size - 1)), 8);
+        if (size <= OWN_BYTES) {
+            own = own.byteSize() == 0 ? Arena.ofAuto().allocate(OWN_BYTES, 8) : own;
+            bytes = own;
+        } else {
+            borrowed = borrowed == null ? large.take(LARGEST_BYTES) : borrowed;
+            bytes = MemorySegment.ofBuffer(borrowed);
         }
         return bytes.asSlice(0, size);
+    }
+
+    /** Returns what the call has borrowed. */
+    void endCall() {
+        if (borrowed != null) {
+            large.giveBack(borrowed);
+            borrowed = null;
+            bytes = own;
+        }
     }
 }

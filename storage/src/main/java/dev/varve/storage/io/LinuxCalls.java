@@ -107,7 +107,8 @@ final class LinuxCalls {
 
     private static final @Nullable LinuxCalls INSTANCE = load();
 
-    private final ObjectPool<CallMemory> spares = new ObjectPool<>(CallMemory::new);
+    private final BufferPool largePieces = CallMemory.newPool();
+    private final ObjectPool<CallMemory> spares = new ObjectPool<>(() -> new CallMemory(largePieces));
 
     private LinuxCalls() {}
 
@@ -528,6 +529,7 @@ final class LinuxCalls {
         } catch (Throwable e) {
             throw new IllegalStateException(e);
         } finally {
+            s.endCall();
             spares.giveBack(s);
         }
     }
