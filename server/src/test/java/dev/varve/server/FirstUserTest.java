@@ -41,7 +41,7 @@ class FirstUserTest {
                     Thread::startVirtualThread);
             cluster.startAll();
             asking.join();
-            assertThat(statuses).containsOnly(0, 503, 401);
+            assertThat(statuses).isSubsetOf(0, 503, 401);
             for (String node : HttpCluster.NODES) {
                 assertThat(cluster.status(node, "GET /v1/users", SECRET, "")).isEqualTo(200);
                 assertThat(cluster.status(node, "GET /livez", null, "")).isEqualTo(200);

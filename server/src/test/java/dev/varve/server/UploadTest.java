@@ -246,9 +246,10 @@ class UploadTest {
                         "-ERR wrong number of arguments for 'setnx' command",
                         "$3 old",
                         ":1");
-        assertThat(client.call("SET", "k", FIRST, "GET")).contains("--max-value-bytes");
         assertStored("k", SECOND);
         awaitRows(server, "k", 2 * PIECE_ROWS);
+        assertThat(client.call("SET", "k", FIRST, "GET").endsWith(" " + SECOND)).isTrue();
+        assertStored("k", FIRST);
 
         assertThat(client.call("SET", "k", FIRST, "EXAT", "1")).isEqualTo("+OK");
         assertThat(client.call("EXISTS", "k")).isEqualTo(":0");

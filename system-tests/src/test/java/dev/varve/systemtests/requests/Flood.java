@@ -39,6 +39,9 @@ final class Flood {
     private static final Pattern ILLEGAL = Pattern.compile(
             "-(NOPERM|NOAUTH|WRONGTYPE|NOSCRIPT|ERR (syntax|wrong number|unknown|Function not found|DUMP))|40[13] |5\\d\\d ");
 
+    /** A write across shards may have 8 MiB, with its keys. */
+    private static final int SPANNING_BYTES_MAX = (8 << 20) - (4 << 10);
+
     private static final int SHARED_BYTES_MIN = 64 << 10;
 
     /** The number of the keys with which a row's kinds of data are found. */
@@ -127,7 +130,7 @@ final class Flood {
         Row row = form.wake() == null ? form.row() : form.wake();
         // A request that waits is not tried alone. Its reply has the key beside the value, and needs room for that.
         for (double part : Arrays.copyOfRange(PARTS, form.wake() == null ? 0 : 1, PARTS.length)) {
-            value = text((int) (servers.valueBytesMax() * part / form.pieces()));
+            value = text((int) (valueBytesMax() * part / form.pieces()));
             plant(0);
             long before = storedBytes();
             alone = first.send(row, input(0));
@@ -144,6 +147,11 @@ final class Flood {
             assertThat(form.mustReachTheLimit()).as("%s: %s", this, alone).isFalse();
         }
         throw new AssertionError(this + " is too large at any size: " + alone);
+    }
+
+    /** Only the keys of the client that tries a row alone lie in the shard of the other databases. */
+    private int valueBytesMax() {
+        return servers.count() > 1 && form.row().isFor("move") ? SPANNING_BYTES_MAX : servers.valueBytesMax();
     }
 
     private long storedBytes() {
