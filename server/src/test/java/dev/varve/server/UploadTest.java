@@ -248,7 +248,8 @@ class UploadTest {
                         ":1");
         assertStored("k", SECOND);
         awaitRows(server, "k", 2 * PIECE_ROWS);
-        assertThat(client.call("SET", "k", FIRST, "GET").endsWith(" " + SECOND)).isTrue();
+        assertThat(client.call("SET", "k", FIRST, "GET").equals(("$" + SECOND.length() + " " + SECOND).strip()))
+                .isTrue();
         assertStored("k", FIRST);
 
         assertThat(client.call("SET", "k", FIRST, "EXAT", "1")).isEqualTo("+OK");

@@ -167,11 +167,13 @@ class PipedCommand extends RespConnection.Reply {
         }
     }
 
+    /** Called once. A call to a silent leader may still refer to this command, so it must not keep the results. */
     final void encode(RespEncoder out) {
         if (results == null) {
             out.nilArray();
         } else {
             submitted.reply().write(results, this::times, out);
+            results = null;
         }
     }
 

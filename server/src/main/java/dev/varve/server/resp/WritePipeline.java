@@ -351,7 +351,9 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
                 tracking.wrote(commands, revision);
             }
         }
-        Result refusal = results == null ? DONE : results.getFirst();
+        List<Result> found = results;
+        results = null; // An earlier attempt may refer to this pipeline until a silent leader's call has ended.
+        Result refusal = found == null ? DONE : found.getFirst();
         if (isOver()) {
             release(connection, commands);
         } else if (failure != null) {
@@ -361,7 +363,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
         } else if (refusal.failure() == Result.Failure.RESULTS_TOO_LARGE) {
             awaitMemory((int) refusal.number());
         } else {
-            succeed(results);
+            succeed(found);
         }
     }
 
