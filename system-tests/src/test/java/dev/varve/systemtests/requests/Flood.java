@@ -39,8 +39,8 @@ final class Flood {
     private static final Pattern ILLEGAL = Pattern.compile(
             "-(NOPERM|NOAUTH|WRONGTYPE|NOSCRIPT|ERR (syntax|wrong number|unknown|Function not found|DUMP))|40[13] |5\\d\\d ");
 
-    /** A write across shards may have 8 MiB, with its keys. */
-    private static final int SPANNING_BYTES_MAX = (8 << 20) - (4 << 10);
+    /** A write across shards may have a little more on the smallest node. */
+    private static final int SPANNING_BYTES_MAX = 4 << 20;
 
     private static final int SHARED_BYTES_MIN = 64 << 10;
 
