@@ -189,6 +189,11 @@ public final class CommandRouter {
 
     /** Receives the outcome of a forwarded command, once. */
     public interface Arrival {
+
+        /** Returns the command, or null once it has ended. Whatever waits for the leader must not keep it. */
+        @Nullable
+        Command command();
+
         void answered(Outcome answer);
 
         /**
@@ -624,7 +629,7 @@ public final class CommandRouter {
         next.forwardedNanos = ticker.nanos();
         next.longUntilNanos = next.forwardedNanos;
         try {
-            ways.forward(String.valueOf(leader), next.command, next.timeoutMillis(next.forwardedNanos), next);
+            ways.forward(String.valueOf(leader), next.command, next.timeoutMillis(next.forwardedNanos), next.link());
         } catch (RuntimeException | Error e) { // As in route(). Its callback must not run under the lock.
             StoreException failure = e instanceof StoreException known
                     ? known

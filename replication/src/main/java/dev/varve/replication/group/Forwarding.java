@@ -60,12 +60,17 @@ public abstract class Forwarding implements CommandRouter.Ways {
         }
         ForwardingTurns.Turn turn = turns.new Turn(to, timeoutMillis);
         var _ = turn.begin(command.sender().tenant(), bytes, false).whenComplete((_, thrown) -> {
+            Command awaited = arrival.command();
+            if (awaited == null) {
+                turn.end();
+                return;
+            }
             StoreException refusal = thrown == null ? null : Tasks.reason(thrown);
             if (refusal == null || refusal.kind() == StoreException.Kind.UNSUPPORTED_VERSION) {
                 try {
                     long limit =
                             refusal == null ? 2L * StoreOptions.VALUE_BYTES_BOUND + FORWARD_MARGIN_BYTES : bytesMax;
-                    send(to, command, (int) Math.max(1, turn.deadline.leftMillis()), limit, arrival, turn::end);
+                    send(to, awaited, (int) Math.max(1, turn.deadline.leftMillis()), limit, arrival, turn::end);
                     turn.sent(); // The transport has charged the message.
                     return;
                 } catch (RuntimeException | Error e) { // The router would keep the command's places for ever.
@@ -96,9 +101,13 @@ public abstract class Forwarding implements CommandRouter.Ways {
             @Override
             public void answered(byte[] answer) {
                 ended.run();
+                Command awaited = arrival.command();
+                if (awaited == null) {
+                    return;
+                }
                 Outcome decoded;
                 try {
-                    decoded = CommandCodec.decodeAnswer(answer, command);
+                    decoded = CommandCodec.decodeAnswer(answer, awaited);
                 } catch (IllegalArgumentException e) {
                     arrival.lost(false, "its answer is malformed: " + e.getMessage());
                     return;

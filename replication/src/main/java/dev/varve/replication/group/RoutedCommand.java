@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The router's lock guards the command while it waits or is forwarded. Otherwise one thread at a time uses it.
  */
-final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
+final class RoutedCommand implements Consumer<Outcome> {
 
     /** Failures of a node rather than of the command. They may pass, so the command is sent again. */
     private static final Set<Kind> PASSING =
@@ -79,6 +79,9 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
     /** Null until {@link #mayShareKeyWith} needs them. Guarded by the router's lock. */
     private int @Nullable [] keyHashes;
 
+    /** Null until the command is forwarded. */
+    private @Nullable CallLink link;
+
     RoutedCommand(CommandRouter router, Command command, long deadlineNanos, Consumer<Outcome> callback) {
         this.router = router;
         this.command = command;
@@ -86,6 +89,14 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
         this.callback = callback;
         this.sizeBytes = command.sizeBytes();
         this.number = command.staysInShard() ? 0 : router.submitted.incrementAndGet();
+    }
+
+    /** The caller holds the router's lock. */
+    CallLink link() {
+        if (link == null) {
+            link = new CallLink(this);
+        }
+        return link;
     }
 
     Tenant tenant() {
@@ -157,8 +168,8 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
         }
     }
 
-    @Override
-    public boolean advances() {
+    /** See {@link CommandRouter.Arrival}, also for the other news from the leader. */
+    boolean advances() {
         router.lock.lock();
         try {
             return isLong(router.ticker.nanos());
@@ -238,6 +249,9 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
     }
 
     void settle() {
+        if (link != null) {
+            link.cut();
+        }
         if (number != 0) {
             number = 0;
             router.settled.incrementAndGet();
@@ -252,8 +266,7 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
         }
     }
 
-    @Override
-    public void answered(Outcome answer) {
+    void answered(Outcome answer) {
         if (!(answer instanceof Outcome.Failed failed && comesBack(failed.failure())) && router.arrived(this)) {
             accept(answer);
         }
@@ -271,8 +284,7 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
         }
     }
 
-    @Override
-    public void lost(boolean unsent, String why) {
+    void lost(boolean unsent, String why) {
         StoreException unknown = unsent
                 ? null
                 : new StoreException(
@@ -284,8 +296,7 @@ final class RoutedCommand implements Consumer<Outcome>, CommandRouter.Arrival {
         }
     }
 
-    @Override
-    public void busy(String why) {
+    void busy(String why) {
         if (!router.takeBackUnlessPassed(this)) {
             answered(new Outcome.Failed(new StoreException(
                     Kind.OVERLOADED, "the leader is overloaded (" + why + "); nothing was written. Try again later")));

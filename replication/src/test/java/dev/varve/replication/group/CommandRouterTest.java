@@ -22,6 +22,7 @@ import dev.varve.replication.messages.ProgressCodec;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.StoreException.Kind;
+import java.lang.ref.WeakReference;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -812,5 +813,30 @@ class CommandRouterTest {
         assertThatThrownBy(() -> submit("a")).isInstanceOf(IllegalStateException.class);
 
         assertThat(router.hasUnanswered()).isFalse();
+    }
+
+    @Test
+    void aCallToASilentLeaderKeepsNothingOfACommandThatHasEnded() {
+        leader = "silent";
+        WeakReference<byte[]> value = submitValue("a");
+        leader = "next";
+        router.giveUpForwardedTo("silent");
+        runDelayed();
+        assertThat(sent).containsExactly("silent a", "next a");
+        assertThat(arrivals.getFirst().command()).isNotNull();
+
+        arrivals.getLast().answered(new Outcome.Failed(new StoreException(Kind.TOO_LARGE, "too large")));
+        runDelayed();
+        System.gc();
+        assertThat(value.refersTo(null)).isTrue();
+        arrivals.getFirst().lost(false, "the call has timed out");
+        assertThat(told).hasSize(1);
+        assertThat(sent).hasSize(2);
+    }
+
+    private WeakReference<byte[]> submitValue(String key) {
+        byte[] value = new byte[1000];
+        submit(key, Commands.put(key.getBytes(UTF_8), value));
+        return new WeakReference<>(value);
     }
 }

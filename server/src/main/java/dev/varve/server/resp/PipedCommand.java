@@ -167,7 +167,7 @@ class PipedCommand extends RespConnection.Reply {
         }
     }
 
-    /** Called once. A call to a silent leader may still refer to this command, so it must not keep the results. */
+    /** Called once. The results are no longer charged afterwards, so they must not wait for the command to be freed. */
     final void encode(RespEncoder out) {
         if (results == null) {
             out.nilArray();

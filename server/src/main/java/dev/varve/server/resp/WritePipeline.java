@@ -352,7 +352,7 @@ final class WritePipeline extends Pipeline implements WriteOutcome, WaitObserver
             }
         }
         List<Result> found = results;
-        results = null; // An earlier attempt may refer to this pipeline until a silent leader's call has ended.
+        results = null; // They are charged only until they are sent, and the pipeline can live longer.
         Result refusal = found == null ? DONE : found.getFirst();
         if (isOver()) {
             release(connection, commands);
