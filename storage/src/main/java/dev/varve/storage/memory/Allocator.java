@@ -265,34 +265,66 @@ public final class Allocator {
     /** @param hasBegun whether the bytes are for a request that holds some already, and so cannot wait */
     @GuardedBy("this")
     private boolean fits(Account account, long bytes, boolean hasBegun) {
-        long own = usedBytes(account.purpose);
-        long clients = usedBytes(Purpose.REQUEST) + usedBytes(Purpose.OBJECT) + usedBytes(Purpose.WORK) + bytes;
-        boolean inHeap = clients + usedBytes(Purpose.NODE) <= capacityBytes;
-        boolean inPart = own + bytes <= sureBytes(account.purpose);
-        long peers = usedBytes(Purpose.PEER);
-        long besideRequest = hasBegun ? peers : Math.max(peers, hasPeers ? peerBytes : 0) + usedBytes(Purpose.OBJECT);
-        long freeBytes = capacityBytes - clients - usedBytes(Purpose.NODE) - peers;
-        boolean besidePeers = freeBytes >= 0;
-        long keptBytes = replicaExcessBytes() + unclaimedBytes();
-        long marginBytes = account.purpose == Purpose.WORK && hasPeers ? own + bytes : 0;
-        boolean besideReplicas = keptBytes == 0 || freeBytes >= keptBytes + marginBytes;
-        long littleWorkBytes = sureBytes(Purpose.WORK) / 4;
-        boolean nodeInReserve = usedBytes(Purpose.NODE) <= sureBytes(Purpose.NODE);
         return switch (account.purpose) {
-            case TRANSFER, PEER -> inPart || own == 0;
-            // Idle connections may hold a little for days, so a request counts as alone beside that.
-            case REQUEST ->
-                inHeap
-                        && clients <= clientBytes
-                        && (own + bytes + besideRequest <= requestBytes || own <= requestBytes / 4);
-            case OBJECT -> inHeap && clients <= clientBytes;
-            case WORK ->
-                inHeap
-                        && clients <= clientBytes
-                        && (besidePeers || (nodeInReserve && own <= littleWorkBytes))
-                        && (besideReplicas || (nodeInReserve && own - account.heldBytes <= littleWorkBytes));
-            case NODE -> (besidePeers && (besideReplicas || inPart)) || own == account.heldBytes;
+            case TRANSFER, PEER -> isInPart(account.purpose, bytes) || usedBytes(account.purpose) == 0;
+            case OBJECT -> clientsCanHave(bytes);
+            case REQUEST -> clientsCanHave(bytes) && requestFits(bytes, hasBegun);
+            case WORK -> clientsCanHave(bytes) && workFits(account, bytes);
+            case NODE -> nodeFits(bytes) || usedBytes(Purpose.NODE) == account.heldBytes;
         };
+    }
+
+    @GuardedBy("this")
+    private boolean clientsCanHave(long bytes) {
+        long all = heldByClients() + bytes;
+        return all <= clientBytes && all + usedBytes(Purpose.NODE) <= capacityBytes;
+    }
+
+    /** Idle connections may hold a little for days, so a request counts as alone beside that. */
+    @GuardedBy("this")
+    private boolean requestFits(long bytes, boolean hasBegun) {
+        long requests = usedBytes(Purpose.REQUEST);
+        long peers = usedBytes(Purpose.PEER);
+        long beside = hasBegun ? peers : Math.max(peers, hasPeers ? peerBytes : 0) + usedBytes(Purpose.OBJECT);
+        return requests + bytes + beside <= requestBytes || requests <= requestBytes / 4;
+    }
+
+    /** A little work may go on in any case, while the node's own work is within its reserve. */
+    @GuardedBy("this")
+    private boolean workFits(Account account, long bytes) {
+        long work = usedBytes(Purpose.WORK);
+        long littleBytes = isInPart(Purpose.NODE, 0) ? sureBytes(Purpose.WORK) / 4 : -1;
+        long copyBytes = hasPeers ? work + bytes : 0;
+        return (bytes <= freeBytes() || work <= littleBytes)
+                && (leavesKeptRoom(bytes + copyBytes) || work - account.heldBytes <= littleBytes);
+    }
+
+    @GuardedBy("this")
+    private boolean nodeFits(long bytes) {
+        return bytes <= freeBytes() && (leavesKeptRoom(bytes) || isInPart(Purpose.NODE, bytes));
+    }
+
+    @GuardedBy("this")
+    private boolean isInPart(Purpose purpose, long bytes) {
+        return usedBytes(purpose) + bytes <= sureBytes(purpose);
+    }
+
+    /** Returns whether so many bytes leave what is kept for replicas, and for what cannot be refused. */
+    @GuardedBy("this")
+    private boolean leavesKeptRoom(long bytes) {
+        long keptBytes = replicaExcessBytes() + unclaimedBytes();
+        return keptBytes == 0 || bytes + keptBytes <= freeBytes();
+    }
+
+    @GuardedBy("this")
+    private long heldByClients() {
+        return usedBytes(Purpose.REQUEST) + usedBytes(Purpose.OBJECT) + usedBytes(Purpose.WORK);
+    }
+
+    /** Can be negative. */
+    @GuardedBy("this")
+    private long freeBytes() {
+        return capacityBytes - heldByClients() - usedBytes(Purpose.NODE) - usedBytes(Purpose.PEER);
     }
 
     /** Returns what other nodes and Raft can still take at any moment, however full the node is. */
