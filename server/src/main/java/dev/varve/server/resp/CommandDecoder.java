@@ -1,9 +1,6 @@
 package dev.varve.server.resp;
 
 import dev.varve.commands.operations.Numbers;
-import dev.varve.redis.Database;
-import dev.varve.server.net.RequestMemory;
-import dev.varve.storage.memory.Allocator;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import java.nio.charset.StandardCharsets;
@@ -24,7 +21,7 @@ final class CommandDecoder {
     enum State {
         /** More bytes from the client. */
         INPUT,
-        /** A call of {@link #grant} or {@link #drop}. */
+        /** A call of {@link CommandSize#grant} or {@link #drop}. */
         MEMORY,
         /** Perhaps a call of {@link #leaveValue}: the long value of a {@code SET} comes next. */
         LONG_VALUE,
@@ -32,21 +29,12 @@ final class CommandDecoder {
         COMMAND
     }
 
-    /** A command up to this size needs no call of {@link #grant}. */
-    static final int SMALL_BYTES_MAX = 16 << 10;
-
     private static final int LINE_BYTES_MAX = 64 << 10;
     private static final int ARGUMENT_BYTES_MAX = 512 << 20;
     private static final int STRANGER_ARGUMENTS_MAX = 10;
     private static final int LINE_END_BYTES = 2;
     private static final int EMPTY_ARGUMENT_BYTES = "$0\r\n\r\n".length();
     private static final int SHORT_DIGITS_MAX = 7;
-
-    /** The memory of an argument besides its bytes. */
-    private static final int ARRAY_BYTES = 32;
-
-    /** The memory for the objects that a command makes of each argument while it runs. */
-    static final int OBJECT_BYTES = 192;
 
     private static final int NAME_BYTES_MAX = 32;
     private static final int ARGUMENTS_KEPT_MAX = 64;
@@ -56,8 +44,7 @@ final class CommandDecoder {
     private final int plainBytesMax;
 
     private final int stringBytesMax;
-    private final long chargedBytesMax;
-    private long bytesBeside;
+    private final CommandSize size;
 
     private byte[][] arguments = new byte[8][];
 
@@ -83,20 +70,6 @@ final class CommandDecoder {
     /** Bytes that are not needed: line ends, and arguments of a dropped command. */
     private long skipped;
 
-    private long bytes;
-
-    /** What the regions of large arguments take beyond their lengths. */
-    private long paddingBytes;
-
-    /** What copies of its arguments would take if they were all keys. */
-    private long keyBytes;
-
-    private boolean copiesKeys;
-
-    /** The number of arguments that the current command has announced. */
-    private int total;
-
-    private long granted = SMALL_BYTES_MAX;
     private boolean dropped;
 
     /** What {@link #mayExceedValue} returned before the command was dropped, and its options with it. */
@@ -105,9 +78,9 @@ final class CommandDecoder {
     /** The name of the previous command. Most clients repeat it, and it then needs no new array. */
     private byte[] lastName = NO_NAME;
 
-    /** @param chargedBytesMax see {@link RequestMemory#partBytes} */
-    CommandDecoder(int plainBytesMax, int stringBytesMax, long chargedBytesMax) {
-        this.chargedBytesMax = chargedBytesMax;
+    /** @param size follows the current command */
+    CommandDecoder(int plainBytesMax, int stringBytesMax, CommandSize size) {
+        this.size = size;
         this.plainBytesMax = plainBytesMax;
         this.stringBytesMax = stringBytesMax;
     }
@@ -132,12 +105,12 @@ final class CommandDecoder {
                     return State.INPUT;
                 }
             } else if (inline != null) {
-                if (chargedBytes() > granted) {
+                if (size.exceedsGrant()) {
                     return State.MEMORY;
                 }
                 split(inline);
             } else if (announced >= 0) {
-                if (!dropped && chargedBytes() > granted) {
+                if (!dropped && size.exceedsGrant()) {
                     return State.MEMORY;
                 }
                 place(in);
@@ -156,16 +129,6 @@ final class CommandDecoder {
         }
     }
 
-    /** Says whether the next bytes belong to a {@link Database} with a prefix, for which commands copy their keys. */
-    void setCopiesKeys(boolean copies) {
-        copiesKeys = copies;
-    }
-
-    /** Says how much the connection's transaction needs beside the next command. */
-    void setBytesBeside(long bytes) {
-        bytesBeside = bytes;
-    }
-
     // ---- The parts of a command ----
 
     /** Reads the number of arguments, or a whole command in one line. Returns false if more bytes are needed. */
@@ -182,9 +145,9 @@ final class CommandDecoder {
             }
             if (!array) {
                 clear();
-                total = InlineCommand.wordsMax(line);
-                bytes = line.length + (long) total * ARRAY_BYTES;
-                begun = total > 0;
+                int words = InlineCommand.wordsMax(line);
+                size.beginInline(words, line.length);
+                begun = words > 0;
                 if (begun) {
                     inline = line;
                     in.readerIndex(in.readerIndex() - 1); // The caller goes on only while there is input.
@@ -202,7 +165,7 @@ final class CommandDecoder {
             throw new ProtocolException("unauthenticated multibulk length");
         }
         left = (int) Math.max(0, length);
-        total = left;
+        size.begin(left);
         begun = left > 0;
         return true;
     }
@@ -236,13 +199,11 @@ final class CommandDecoder {
             }
             length = number.intValue();
         }
-        if (length > SMALL_BYTES_MAX && stranger) {
+        if (length > CommandSize.SMALL_BYTES_MAX && stranger) {
             throw new ProtocolException("unauthenticated bulk length");
         }
         announced = length;
-        bytes += (long) length + ARRAY_BYTES;
-        paddingBytes += Allocator.sizeOf(length) - length;
-        keyBytes += Math.min(length, Database.COPIED_BYTES_MAX);
+        size.addArgument(length);
         return true;
     }
 
@@ -308,6 +269,7 @@ final class CommandDecoder {
         skipped = LINE_END_BYTES;
         if (count == 0 && argument.length <= NAME_BYTES_MAX) {
             lastName = argument;
+            size.setScript(hasPrefix(argument, "eval") || hasPrefix(argument, "fcall"));
         }
         add(argument);
         return true;
@@ -346,10 +308,6 @@ final class CommandDecoder {
 
     private void clear() {
         forgetArguments();
-        bytes = 0;
-        paddingBytes = 0;
-        keyBytes = 0;
-        granted = SMALL_BYTES_MAX;
         dropped = false;
     }
 
@@ -379,9 +337,7 @@ final class CommandDecoder {
     /** Leaves the bytes of that value to the caller. The command gets a placeholder, which {@code MONITOR} shows. */
     void leaveValue() {
         add(("(" + announced + " bytes)").getBytes(StandardCharsets.US_ASCII));
-        bytes -= announced;
-        paddingBytes -= Allocator.sizeOf(announced) - announced;
-        keyBytes -= Math.min(announced, Database.COPIED_BYTES_MAX);
+        size.leaveOut(announced);
         announced = -1;
         left--;
         skipped = LINE_END_BYTES;
@@ -395,30 +351,8 @@ final class CommandDecoder {
 
     // ---- Memory ----
 
-    /** The size of the current command, as far as its lengths are known. */
-    long bytes() {
-        return bytes;
-    }
-
-    /** The memory that the current command needs until it is answered, as far as its lengths are known. */
-    long memoryBytes() {
-        return bytes + (long) total * OBJECT_BYTES;
-    }
-
-    /**
-     * Like {@link #memoryBytes}, with whole regions for large arguments, and with the copy that a script makes of its
-     * arguments. Keys with a prefix are copied for the command, and again for its run. The limits of a command do not
-     * count the difference.
-     */
-    long chargedBytes() {
-        long own = memoryBytes();
-        long withKeys = copiesKeys ? own + 2 * keyBytes : own;
-        if (withKeys <= SMALL_BYTES_MAX) {
-            return withKeys;
-        }
-        boolean isScript = hasPrefix(lastName, "eval") || hasPrefix(lastName, "fcall");
-        long all = withKeys + paddingBytes + (isScript ? bytes + paddingBytes : 0);
-        return Math.max(own, Math.min(chargedBytesMax - bytesBeside, all));
+    CommandSize size() {
+        return size;
     }
 
     private static boolean hasPrefix(byte[] word, String lowerCase) {
@@ -430,16 +364,16 @@ final class CommandDecoder {
         return word.length <= NAME_BYTES_MAX;
     }
 
-    /** Returns the most that the arguments take before {@link #grant} is called. */
+    /** Returns the most that the arguments take before {@link CommandSize#grant} is called. */
     long keptBytesMax() {
         if (dropped) {
             return 0;
         } else if (inline != null) {
             return inline.length;
         } else if (announced >= 0) { // The command waits for memory.
-            return bytes - announced;
+            return size.bytes() - announced;
         }
-        return left > 0 || partial != null ? SMALL_BYTES_MAX : bytes;
+        return left > 0 || partial != null ? CommandSize.SMALL_BYTES_MAX : size.bytes();
     }
 
     /** Returns how many bytes of the current command are not decoded yet, at least. */
@@ -450,7 +384,7 @@ final class CommandDecoder {
 
     /** The number of bytes of the current command that have arrived, at least. */
     long arrivedBytes() {
-        return bytes - (partial == null ? 0 : partial.length - filled) - skipped;
+        return size.bytes() - (partial == null ? 0 : partial.length - filled) - skipped;
     }
 
     /**
@@ -467,11 +401,6 @@ final class CommandDecoder {
                 || (lastName.length == 3
                         && hasPrefix(lastName, "set")
                         && Arrays.stream(arguments, Math.min(3, count), count).anyMatch(word -> hasPrefix(word, "if")));
-    }
-
-    /** Allows the current command to have so many bytes. */
-    void grant(long newBytes) {
-        granted = newBytes;
     }
 
     /** Discards the current command. It still has to be read, so that the next one can be. */

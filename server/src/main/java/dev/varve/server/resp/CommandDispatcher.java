@@ -71,7 +71,11 @@ final class CommandDispatcher {
             if (decoder.isDropped()) {
                 String tooLarge = connection
                         .server()
-                        .tooLarge("the command", decoder.mayExceedValue(), decoder.bytes(), decoder.memoryBytes());
+                        .tooLarge(
+                                "the command",
+                                decoder.mayExceedValue(),
+                                decoder.size().bytes(),
+                                decoder.size().memoryBytes());
                 throw new CommandException(tooLarge != null ? tooLarge : RespServer.noMemory("the command"));
             }
             if (command == null) {

@@ -131,7 +131,7 @@ final class CommandQueue {
             extraBytes += connection.reader().extraBytes();
             grow(
                     bytes + SizeLimits.CHANGE_BYTES,
-                    bytes + (long) arguments.size() * CommandDecoder.OBJECT_BYTES + replyBytes(command));
+                    bytes + (long) arguments.size() * CommandSize.OBJECT_BYTES + replyBytes(command));
             queued.add(new Queued(command, arguments));
             selects |= command.name().equals("select");
         }
@@ -158,7 +158,7 @@ final class CommandQueue {
             giveUp(PREVIOUS_ERRORS);
             throw new CommandException("ERR too many watched keys, the limit is " + SizeLimits.CONDITIONS_MAX);
         }
-        grow((long) key.length + SizeLimits.CHANGE_BYTES, (long) key.length + CommandDecoder.OBJECT_BYTES);
+        grow((long) key.length + SizeLimits.CHANGE_BYTES, (long) key.length + CommandSize.OBJECT_BYTES);
     }
 
     private void grow(long moreSize, long moreMemory) {

@@ -24,6 +24,7 @@ final class CommandReader extends Intake {
     private final Backlog backlog;
     private final CommandDispatcher dispatcher;
     private final CommandDecoder decoder;
+    private final CommandSize size;
 
     /** Bytes that are not decoded yet, or null. */
     private @Nullable ByteBuf input;
@@ -56,10 +57,8 @@ final class CommandReader extends Intake {
         this.backlog = backlog;
         this.dispatcher = new CommandDispatcher(connection);
         SizeLimits limits = connection.server().limits();
-        this.decoder = new CommandDecoder(
-                UploadSizes.alwaysPlainBytes(limits),
-                limits.stringBytesMax(),
-                connection.loop().network().memory().partBytes());
+        this.size = new CommandSize(connection.loop().network().memory().partBytes());
+        this.decoder = new CommandDecoder(UploadSizes.alwaysPlainBytes(limits), limits.stringBytesMax(), size);
     }
 
     /** Takes bytes from the socket, which belong to this reader from now on. */
@@ -221,7 +220,7 @@ final class CommandReader extends Intake {
 
     /** Returns by how much {@link CommandDecoder#chargedBytes} exceeds the size of the current command. */
     long extraBytes() {
-        return decoder.chargedBytes() - decoder.memoryBytes();
+        return size.chargedBytes() - size.memoryBytes();
     }
 
     /** Returns when the current command began. Commands that are decoded together share one look at the clock. */
@@ -269,9 +268,9 @@ final class CommandReader extends Intake {
             upload.take(bytes);
             return true;
         }
-        decoder.setCopiesKeys(
+        size.setCopiesKeys(
                 connection.database().number() != 0 || connection.queue().selects());
-        decoder.setBytesBeside(connection.queue().memoryBytes());
+        size.setBytesBeside(connection.queue().memoryBytes());
         CommandDecoder.State found;
         try {
             found = decoder.decode(bytes, connection.login().isStranger());
@@ -296,12 +295,12 @@ final class CommandReader extends Intake {
             whenFirst(this::beginUpload);
         } else if (found == CommandDecoder.State.COMMAND) {
             if (leaseBytes() == 0 && !decoder.isDropped()) {
-                withMemory(decoder.chargedBytes(), this::dispatch); // Many small commands can wait for their answers.
+                withMemory(size.chargedBytes(), this::dispatch); // Many small commands can wait for their answers.
                 if (state() == State.MEMORY && request == null) {
                     request = connection.newRequest();
                 }
             } else {
-                reduceLease(decoder.chargedBytes());
+                reduceLease(size.chargedBytes());
                 dispatch();
             }
         }
@@ -339,15 +338,13 @@ final class CommandReader extends Intake {
 
     /** Reserves memory for a command that is not small, before its arguments are read. */
     private void allocate() {
-        long bytes = decoder.chargedBytes();
+        long bytes = size.chargedBytes();
         if (leaseBytes() == 0 && connection.plans().mayNeed(bytes)) {
             whenFirst(this::allocate);
             return;
         }
         request = request == null ? connection.newRequest() : request;
-        if (connection
-                        .server()
-                        .tooLarge("the command", decoder.mayExceedValue(), decoder.bytes(), decoder.memoryBytes())
+        if (connection.server().tooLarge("the command", decoder.mayExceedValue(), size.bytes(), size.memoryBytes())
                 != null) {
             releaseLease();
             decoder.drop();
@@ -372,8 +369,8 @@ final class CommandReader extends Intake {
 
     /** Lets the command grow into its memory, but not beyond the limit for its size. */
     private void grant() {
-        long room = connection.server().commandBytesMax(decoder.mayExceedValue()) - decoder.bytes();
-        decoder.grant(decoder.chargedBytes() + Math.clamp(leaseBytes() - decoder.chargedBytes(), 0, room));
+        long room = connection.server().commandBytesMax(decoder.mayExceedValue()) - size.bytes();
+        size.grant(size.chargedBytes() + Math.clamp(leaseBytes() - size.chargedBytes(), 0, room));
     }
 
     private void dropEmptyInput() {

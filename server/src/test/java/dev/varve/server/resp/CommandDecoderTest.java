@@ -15,7 +15,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class CommandDecoderTest {
 
-    private final CommandDecoder decoder = new CommandDecoder(8 << 20, 512 << 20, Long.MAX_VALUE);
+    private final CommandSize size = new CommandSize(Long.MAX_VALUE);
+    private final CommandDecoder decoder = new CommandDecoder(8 << 20, 512 << 20, size);
 
     /** Decodes as a client with rights, whose commands get all the memory that they need. */
     private List<String> decode(ByteBuf in) throws ProtocolException {
@@ -26,7 +27,7 @@ class CommandDecoderTest {
                 case INPUT -> {
                     return commands;
                 }
-                case MEMORY -> decoder.grant(decoder.memoryBytes());
+                case MEMORY -> size.grant(size.memoryBytes());
                 case COMMAND -> {
                     List<String> words = new ArrayList<>();
                     for (byte[] argument : decoder.take()) {
@@ -78,8 +79,8 @@ class CommandDecoderTest {
     void aLargeCommandWaitsForMemory() throws Exception {
         ByteBuf in = Unpooled.copiedBuffer("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$100000\r\nabc", ISO_8859_1);
         assertThat(decoder.decode(in, false)).isEqualTo(CommandDecoder.State.MEMORY);
-        assertThat(decoder.bytes()).isBetween(100_004L, 100_200L);
-        decoder.grant(decoder.memoryBytes());
+        assertThat(size.bytes()).isBetween(100_004L, 100_200L);
+        size.grant(size.memoryBytes());
         assertThat(decoder.decode(in, false)).isEqualTo(CommandDecoder.State.INPUT);
     }
 
@@ -138,7 +139,7 @@ class CommandDecoderTest {
         ByteBuf eleven = Unpooled.copiedBuffer("*11\r\n", ISO_8859_1);
         assertThatThrownBy(() -> decoder.decode(eleven, true)).hasMessage("unauthenticated multibulk length");
         ByteBuf large = Unpooled.copiedBuffer("*1\r\n$16385\r\n", ISO_8859_1);
-        assertThatThrownBy(() -> new CommandDecoder(8 << 20, 512 << 20, Long.MAX_VALUE).decode(large, true))
+        assertThatThrownBy(() -> new CommandDecoder(8 << 20, 512 << 20, size).decode(large, true))
                 .hasMessage("unauthenticated bulk length");
     }
 
@@ -152,13 +153,13 @@ class CommandDecoderTest {
     void keysThatGetAPrefixAreChargedWithTheirCopies() throws Exception {
         String command = array("EXISTS", "k".repeat(5_000), "l".repeat(5_000));
         decode(command);
-        assertThat(decoder.chargedBytes()).isEqualTo(decoder.memoryBytes());
+        assertThat(size.chargedBytes()).isEqualTo(size.memoryBytes());
 
-        decoder.setCopiesKeys(true);
+        size.setCopiesKeys(true);
         ByteBuf in = Unpooled.copiedBuffer(command, ISO_8859_1);
         while (decoder.decode(in, false) == CommandDecoder.State.MEMORY) {
-            decoder.grant(decoder.chargedBytes());
+            size.grant(size.chargedBytes());
         }
-        assertThat(decoder.chargedBytes() - decoder.memoryBytes()).isEqualTo(2L * ("EXISTS".length() + 10_000));
+        assertThat(size.chargedBytes() - size.memoryBytes()).isEqualTo(2L * ("EXISTS".length() + 10_000));
     }
 }
