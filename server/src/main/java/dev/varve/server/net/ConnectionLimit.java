@@ -51,7 +51,7 @@ public final class ConnectionLimit {
     }
 
     /** The most connections that one user can have. */
-    int max() {
+    public int max() {
         return max;
     }
 

@@ -142,6 +142,14 @@ public final class NetworkContext {
                         "Bound of the memory held by requests and large answers.",
                         memory::capacityBytes),
                 new Gauge(
+                        "varve_unfinished_input_bytes",
+                        "Memory of requests that have partly arrived, small open transactions and TLS handshakes.",
+                        input::usedBytes),
+                new Gauge(
+                        "varve_unfinished_input_limit_bytes",
+                        "Memory of such input at which new requests wait in their sockets.",
+                        input::capacityBytes),
+                new Gauge(
                         "varve_unsent_bytes",
                         "Memory of answers and messages that clients have not read yet.",
                         unsent::usedBytes),

@@ -86,7 +86,7 @@ final class RespServer extends PortContext {
         super(limits, security);
         this.loops = loops;
         this.options = all.respOptions();
-        this.connectionsMax = all.maxConnections();
+        this.connectionsMax = loops.network().connectionLimit().max();
         this.configuration = new Configuration(
                 options,
                 connectionsMax,

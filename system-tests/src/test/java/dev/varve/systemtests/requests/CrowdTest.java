@@ -61,7 +61,7 @@ class CrowdTest {
         }
     }
 
-    private final FloodServers servers = new FloodServers(256);
+    private final FloodServers servers = new FloodServers(256, "--max-connections=100000");
     private final List<Socket> sockets = new ArrayList<>();
 
     private static String command(String... words) {
@@ -130,6 +130,17 @@ class CrowdTest {
                 LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(300));
             }
             assertThat(set.get()).hasToString("+OK");
+        }
+    }
+
+    @Test
+    void theServerShowsTheLimitsThatItsMemorySets(@TempDir Path directory) throws IOException {
+        servers.launch(directory, false);
+        try (Wire redis = servers.connect(0, true);
+                Wire http = servers.connect(0, false)) {
+            assertThat(redis.call("CONFIG", "GET", "maxclients").text()).containsPattern("\\b10\\d{3}\\b");
+            assertThat(http.http("GET /metrics", "", null).body())
+                    .contains("\nvarve_unfinished_input_bytes ", "\nvarve_unfinished_input_limit_bytes 8388608");
         }
     }
 

@@ -22,7 +22,6 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,6 +45,7 @@ final class FloodServers implements AutoCloseable {
     private record Node(ControlGroup group, int redisPort, AtomicLong peakBytes) {}
 
     private final int mebibytes;
+    private final List<String> options;
     private final List<Node> nodes = new ArrayList<>();
     private final List<ServerProcess> processes = new ArrayList<>();
     private final Map<String, String> secrets = new ConcurrentHashMap<>();
@@ -53,8 +53,9 @@ final class FloodServers implements AutoCloseable {
     private @Nullable ClusterProcesses cluster;
     private @Nullable ShardUnrest unrest;
 
-    FloodServers(int mebibytes) {
+    FloodServers(int mebibytes, String... options) {
         this.mebibytes = mebibytes;
+        this.options = List.of(options);
     }
 
     /** Starts the processes, without users or data. */
@@ -123,9 +124,10 @@ final class FloodServers implements AutoCloseable {
     }
 
     private List<String> command(Node node, List<String> line) {
-        Stream<String> own = Stream.of("--memory=" + mebibytes + "MiB", "--resp=127.0.0.1:" + node.redisPort);
-        return node.group.inside(
-                Program.launcher(Stream.concat(line.stream(), own).toList()));
+        List<String> all = new ArrayList<>(line);
+        all.addAll(List.of("--memory=" + mebibytes + "MiB", "--resp=127.0.0.1:" + node.redisPort));
+        all.addAll(options);
+        return node.group.inside(Program.launcher(all));
     }
 
     private void addUser(String name, String rights) {
