@@ -9,6 +9,7 @@ import java.lang.instrument.ClassDefinition;
 import java.lang.instrument.Instrumentation;
 import java.lang.instrument.UnmodifiableClassException;
 import java.lang.management.ManagementFactory;
+import java.lang.management.MemoryMXBean;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,12 +24,14 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A Java agent for servers of any build. It answers each line on the server's standard input with the bytes that the
- * server has allocated. The line may list {@link Patch}es to apply first, and so may the agent's argument.
+ * server has allocated. The line may list {@link Patch}es to apply first, and so may the agent's argument. Or it
+ * asks for the live heap instead.
  */
 public final class Agent {
 
     private static final String JAR = "agent.jar";
-    private static final String MARK = "allocated ";
+    private static final String MARK = "bytes ";
+    private static final String LIVE_HEAP = "live heap";
 
     private Agent() {}
 
@@ -42,9 +45,15 @@ public final class Agent {
         ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.US_ASCII));
         try {
-            for (String patches; (patches = in.readLine()) != null; ) {
-                apply(patches, instrumentation);
-                System.out.println(MARK + threads.getTotalThreadAllocatedBytes());
+            for (String line; (line = in.readLine()) != null; ) {
+                if (line.equals(LIVE_HEAP)) {
+                    MemoryMXBean memory = ManagementFactory.getMemoryMXBean();
+                    memory.gc();
+                    System.out.println(MARK + memory.getHeapMemoryUsage().getUsed());
+                } else {
+                    apply(line, instrumentation);
+                    System.out.println(MARK + threads.getTotalThreadAllocatedBytes());
+                }
             }
         } catch (Exception | LinkageError e) {
             System.err.println("The agent failed: " + e);
@@ -96,8 +105,13 @@ public final class Agent {
         return ask(server, "");
     }
 
-    private static long ask(Process server, String patches) throws IOException {
-        server.getOutputStream().write((patches + "\n").getBytes(StandardCharsets.US_ASCII));
+    /** Returns the heap that a server with this agent uses after a full collection. */
+    static long liveBytes(Process server) throws IOException {
+        return ask(server, LIVE_HEAP);
+    }
+
+    private static long ask(Process server, String question) throws IOException {
+        server.getOutputStream().write((question + "\n").getBytes(StandardCharsets.US_ASCII));
         server.getOutputStream().flush();
         for (String line; (line = server.inputReader().readLine()) != null; ) {
             if (line.startsWith(MARK)) {

@@ -58,7 +58,10 @@ record CheckReport(Map<String, String> facts, List<Comparison> comparisons, List
     }
 
     private static String number(Figure figure, double value) {
-        return figure == Figure.WRITTEN || figure == Figure.ALLOCATED ? Report.count(value) : Report.decimal(value);
+        return switch (figure) {
+            case WRITTEN, ALLOCATED, KEPT -> Report.count(value);
+            default -> Report.decimal(value);
+        };
     }
 
     private List<Comparison> having(Verdict verdict) {

@@ -11,8 +11,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Counts the system calls, fsyncs, written bytes and allocated bytes for each request of one client. Three measures
- * keep the counts independent of the load of the machine:
+ * Counts the system calls, fsyncs, written and allocated bytes, and wake-ups of the read pool for each request of one
+ * client. For a cluster it also counts the bytes that stay on the heap. Three measures keep the counts independent of
+ * the load of the machine:
  *
  * <ul>
  *   <li>The servers run without the optimizing compiler. Its escape analysis removes allocations, but which ones
@@ -74,7 +75,12 @@ final class Counting implements Part {
                 Map<Figure, Double> figures = new EnumMap<>(Figure.class);
                 try (Clients client = deployment.connect(workload, 1)) {
                     deployment.send(client, workload, WARM_UP_REQUESTS);
-                    figures.putAll(countBytes(deployment, client, workload));
+                    long liveBefore = cluster ? deployment.sum(Agent::liveBytes) : 0;
+                    figures.putAll(countWork(deployment, client, workload));
+                    if (cluster) { // The collector would copy and promote these bytes, and so pause for longer.
+                        long keptBytes = Math.max(0, deployment.sum(Agent::liveBytes) - liveBefore);
+                        figures.put(Figure.KEPT, (double) keptBytes / (BATCHES * BATCH_REQUESTS));
+                    }
                     figures.putAll(countCalls(deployment, client, workload));
                 }
                 counts.put(workload, figures);
@@ -83,18 +89,32 @@ final class Counting implements Part {
         return counts;
     }
 
-    private static Map<Figure, Double> countBytes(Deployment deployment, Clients client, Workload workload)
+    private static Map<Figure, Double> countWork(Deployment deployment, Clients client, Workload workload)
             throws IOException {
         double[] written = new double[BATCHES];
         double[] allocated = new double[BATCHES];
+        double[] wakeUps = new double[BATCHES];
         for (int i = 0; i < BATCHES; i++) {
+            long wakeUpsBefore = readPoolWakeUps(deployment);
             long allocatedBefore = deployment.sum(Agent::allocatedBytes);
             long writtenBefore = writtenBytes(deployment);
             deployment.send(client, workload, BATCH_REQUESTS);
             written[i] = (double) (writtenBytes(deployment) - writtenBefore) / BATCH_REQUESTS;
             allocated[i] = (double) (deployment.sum(Agent::allocatedBytes) - allocatedBefore) / BATCH_REQUESTS;
+            wakeUps[i] = (double) Math.max(0, readPoolWakeUps(deployment) - wakeUpsBefore) / BATCH_REQUESTS;
         }
-        return Map.of(Figure.WRITTEN, Batch.usual(written), Figure.ALLOCATED, Batch.usual(allocated));
+        return Map.of(
+                Figure.WRITTEN,
+                Batch.usual(written),
+                Figure.ALLOCATED,
+                Batch.usual(allocated),
+                Figure.READ_POOL,
+                Batch.usual(wakeUps));
+    }
+
+    /** The sum falls when an idle thread ends. */
+    private static long readPoolWakeUps(Deployment deployment) throws IOException {
+        return deployment.sum(server -> new ProcessFiles(server.pid()).readPoolWakeUps());
     }
 
     private static long writtenBytes(Deployment deployment) throws IOException {

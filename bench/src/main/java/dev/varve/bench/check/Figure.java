@@ -11,6 +11,9 @@ enum Figure {
     FSYNCS("fsyncs", "fsyncs", 1.1, 0.05),
     WRITTEN("written", "written bytes", 1.1, 8),
     ALLOCATED("allocated", "allocated bytes", 1.1, 8),
+    READ_POOL("read-pool", "read pool wake-ups", 1.1, 0.5),
+    /** The slack is one value. The live heap varies by that much between collections. */
+    KEPT("kept", "bytes kept on heap", 1.1, 1024),
     TIME("time", "processor time, µs", 1.3, 0);
 
     /** The largest ratio that passes for a count that depends on timing. */

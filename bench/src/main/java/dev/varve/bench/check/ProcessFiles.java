@@ -74,9 +74,24 @@ final class ProcessFiles {
 
     /** Returns how often each thread has got a processor, by its id. */
     Map<Long, Long> wakeUps() throws IOException {
+        return wakeUps("");
+    }
+
+    /** Returns how often the threads of the pool for reads and scripts have got a processor. */
+    long readPoolWakeUps() throws IOException {
+        return wakeUps("varve-read-").values().stream()
+                .mapToLong(count -> count)
+                .sum();
+    }
+
+    private Map<Long, Long> wakeUps(String namePrefix) throws IOException {
         Map<Long, Long> byThread = new HashMap<>();
         for (Path thread : list("task")) {
             try {
+                if (!namePrefix.isEmpty()
+                        && !Files.readString(thread.resolve("comm")).startsWith(namePrefix)) {
+                    continue;
+                }
                 String[] fields =
                         Files.readString(thread.resolve("schedstat")).strip().split(" ", -1);
                 byThread.put(Long.valueOf(thread.getFileName().toString()), Long.valueOf(fields[2]));

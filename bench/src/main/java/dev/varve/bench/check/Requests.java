@@ -16,9 +16,12 @@ final class Requests {
     private static final int SMALLEST_KEY = 10_000_000;
     private static final String SCRIPT = "return redis.call('HSET', KEYS[1], 'field', ARGV[1])";
     private static final String SCRIPT_SHA1 = "176356b09b1e5da2fd9d9da0192a03c4d56bd9a1";
+    private static final String TRIM =
+            "redis.call('ZADD', KEYS[1], ARGV[1], ARGV[1]) return redis.call('ZREMRANGEBYRANK', KEYS[1], 0, -101)";
 
     private final SplittableRandom random = new SplittableRandom(1);
     private final int keys;
+    private long score;
     private final List<String> values = new ArrayList<>();
 
     /** @param keys the number of keys; a multiple of 100 */
@@ -73,6 +76,7 @@ final class Requests {
             }
             case INCR -> command("INCR", key("count-"));
             case SCRIPT -> command("EVALSHA", SCRIPT_SHA1, "1", key("hash-"), value());
+            case TRIM -> command("EVAL", TRIM, "1", "board", Long.toString(++score));
         };
     }
 

@@ -40,7 +40,8 @@ import picocli.CommandLine.Parameters;
         footer = {
             "",
             "Counts: one client sends a fixed number of requests with values of 1 KiB. System calls, fsyncs, written"
-                    + " bytes and allocated bytes may grow by a tenth. Yields, futexes, polls and wake-ups are left"
+                    + " bytes, allocated bytes, wake-ups of the read pool, and the bytes that a cluster keeps on its"
+                    + " heaps may grow by a tenth. Yields, futexes, polls and other wake-ups are left"
                     + " out, and so is background work. The servers run without the optimizing compiler, whose"
                     + " escape analysis depends on timing. A cluster waits for all three nodes, and sends few"
                     + " heartbeats. This part also works on a busy machine.",
@@ -87,8 +88,9 @@ public final class SpeedCheck implements Callable<Integer> {
             names = "--workloads",
             paramLabel = "NAME",
             split = ",",
-            description = "Default: all. The parts counts and time have put, get, SET, GET, INCR, script and cluster."
-                    + " GET is pipelined, script runs HSET, and cluster is a put on three nodes. The part cluster has"
+            description = "Default: all. The parts counts and time have put, get, SET, GET, INCR, script, trim and"
+                    + " cluster. GET is pipelined, script runs HSET, trim runs ZADD and keeps 100 members, and cluster"
+                    + " is a put on three nodes. The part cluster has"
                     + " lone-GET, lone-SET, many-SET, idle, shards-SET, shards-idle, lease-GET and follower-GET.")
     private List<String> workloads = List.of();
 
@@ -96,10 +98,10 @@ public final class SpeedCheck implements Callable<Integer> {
             names = "--declare",
             paramLabel = "COST",
             split = ",",
-            description =
-                    "A cost that the change must have, as WORKLOAD:FIGURE=RATIO, such as put:allocated=1.25."
-                            + " Up to this ratio it is reported without failing. The figures are calls, fsyncs, written,"
-                            + " allocated, time, all-calls, polls, wake-ups and messages. The workload may be 'all', and the ratio 'any'.")
+            description = "A cost that the change must have, as WORKLOAD:FIGURE=RATIO, such as put:allocated=1.25."
+                    + " Up to this ratio it is reported without failing. The figures are calls, fsyncs, written,"
+                    + " allocated, read-pool, kept, time, all-calls, polls, wake-ups and messages."
+                    + " The workload may be 'all', and the ratio 'any'.")
     private List<String> declared = List.of();
 
     @Option(

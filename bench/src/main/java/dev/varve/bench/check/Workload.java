@@ -12,6 +12,7 @@ enum Workload {
     PIPELINED_GET("GET", 1, 10_000),
     INCR("INCR", 1, 20_000),
     SCRIPT("script", 1, 8_000),
+    TRIM("trim", 1, 4_000),
     CLUSTER_PUT("cluster", 3, 5_000),
 
     // The workloads of the part "cluster". They run in this order, and a cluster cannot return to fewer shards.
@@ -73,6 +74,7 @@ enum Workload {
             case PUT, GET, SET, INCR -> id;
             case PIPELINED_GET -> Requests.PIPELINE + " pipelined GETs";
             case SCRIPT -> "HSET in a script";
+            case TRIM -> "ZADD and trim in a script";
             case CLUSTER_PUT -> "put on three nodes";
             case LONE_GET -> "lone GET at the leader";
             case LONE_SET -> "lone SET at the leader";
