@@ -11,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
@@ -99,7 +100,7 @@ final class SlowRuns implements RunBudget.Host {
 
     private void handToPool(Run first) {
         for (Run run = first; run != null; run = endSlowRun(run)) {
-            Run handed = run;
+            AtomicReference<@Nullable Run> handed = new AtomicReference<>(run);
             Runnable task = new ThreadShare.Task(run.pending.tenant(), () -> runSlowly(handed));
             try {
                 ThreadShare share = run.share();
@@ -118,9 +119,13 @@ final class SlowRuns implements RunBudget.Host {
         }
     }
 
-    /** Makes a run, and then those of the commands that it frees. So the queue of a hot key drains on one thread. */
-    private void runSlowly(Run first) {
-        for (Run run = first; run != null; run = endSlowRun(run)) {
+    /**
+     * Makes a run, and then those of the commands that it frees. So the queue of a hot key drains on one thread.
+     *
+     * @param first is emptied, since the values of a run are no longer charged when it has ended
+     */
+    private void runSlowly(AtomicReference<@Nullable Run> first) {
+        for (Run run = first.getAndSet(null); run != null; run = endSlowRun(run)) {
             StoreException late = run.pending.ifLate(state);
             if (late != null) {
                 run.fail(late);

@@ -261,6 +261,10 @@ final class FakeLog implements StateReader, StoredKeys, Proposer {
         Stored found = stored(key);
         if (found != null && (found.length() <= lengthMax || (withHead && found.isHead()))) {
             valueReads++;
+            if (isCold(key) && found.value() != null) { // A value from the disk is a new array.
+                byte[] copy = found.value().clone();
+                return new Stored(found.revision(), found.deadlineMicros(), found.isHead(), found.length(), copy);
+            }
         } else if (found != null) {
             found = new Stored(found.revision(), found.deadlineMicros(), found.isHead(), found.length(), null);
         }

@@ -12,7 +12,9 @@ import dev.varve.commands.users.Right;
 import dev.varve.storage.Durability;
 import dev.varve.storage.KeyRange;
 import dev.varve.storage.StoreException;
+import java.lang.ref.WeakReference;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -94,6 +96,28 @@ final class RunTest {
         assertThat(log.pending()).isEqualTo(100);
         log.commitAll();
         assertThat(answers.getLast().counters).containsExactly(100);
+    }
+
+    /** Nothing is charged for a run that has ended. */
+    @Test
+    void aThreadKeepsNothingOfItsEarlierRuns() {
+        submit(Commands.put(A, ONE));
+        log.commitAll();
+        log.setCold(A, true);
+        List<WeakReference<Object>> earlier = new ArrayList<>();
+        List<Boolean> freed = new ArrayList<>();
+        for (int i = 0; i < 3; i++) {
+            script(A, view -> {
+                byte[] value = view.get(A).bytes();
+                System.gc();
+                earlier.forEach(reference -> freed.add(reference.refersTo(null)));
+                earlier.add(new WeakReference<>(value));
+                return Result.of(true);
+            });
+        }
+
+        pool.run(0);
+        assertThat(freed).containsExactly(true, true, true);
     }
 
     @Test
