@@ -68,6 +68,9 @@ final class Flood {
     private String value = "";
     private Answer alone = new Answer(0, "", 0);
 
+    /** The answer to a second lone request on the same keys, if there was one. */
+    private Answer again = alone;
+
     /** The number of sets of keys. */
     private int owners;
 
@@ -139,10 +142,11 @@ final class Flood {
                 assertThat(ILLEGAL.matcher(alone.toString()).lookingAt())
                         .as("%s is refused alone: %s", this, alone)
                         .isFalse();
-                return form.writes()
-                        && (storedBytes() < before / 2
-                                || row.isFor("append")
-                                || first.send(row, input(0)).isError() != alone.isError());
+                if (!form.writes() || storedBytes() < before / 2 || row.isFor("append")) {
+                    return form.writes();
+                }
+                again = first.send(row, input(0));
+                return again.isError() != alone.isError();
             }
             assertThat(form.mustReachTheLimit()).as("%s: %s", this, alone).isFalse();
         }
@@ -250,10 +254,13 @@ final class Flood {
 
     /** A client that has repeated its request may meet the effect of its own first attempt. */
     private void check(FloodClient client, Answer answer) {
+        if (client.repetitions() > 0 && !alone.isError() && answer.text().equals(again.text())) {
+            return;
+        }
         boolean isRefused = TOO_LARGE.matcher(answer.toString()).matches()
                 || ILLEGAL.matcher(answer.toString()).lookingAt();
         assertThat(isRefused || (answer.isError() && !alone.isError() && client.repetitions() == 0))
-                .as("%s fails in the flood: %s", this, answer)
+                .as("%s fails in the flood, after %d repetitions: %s", this, client.repetitions(), answer)
                 .isFalse();
     }
 
