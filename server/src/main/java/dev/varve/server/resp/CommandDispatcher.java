@@ -69,13 +69,7 @@ final class CommandDispatcher {
         }
         try {
             if (decoder.isDropped()) {
-                String tooLarge = connection
-                        .server()
-                        .tooLarge(
-                                "the command",
-                                decoder.mayExceedValue(),
-                                decoder.size().bytes(),
-                                decoder.size().memoryBytes());
+                String tooLarge = connection.server().tooLarge(decoder);
                 throw new CommandException(tooLarge != null ? tooLarge : RespServer.noMemory("the command"));
             }
             if (command == null) {

@@ -344,8 +344,7 @@ final class CommandReader extends Intake {
             return;
         }
         request = request == null ? connection.newRequest() : request;
-        if (connection.server().tooLarge("the command", decoder.mayExceedValue(), size.bytes(), size.memoryBytes())
-                != null) {
+        if (connection.server().tooLarge(decoder) != null) {
             releaseLease();
             decoder.drop();
             awaitBody();

@@ -206,6 +206,20 @@ final class RespServer extends PortContext {
         return memoryBytes > shareBytes() ? "ERR " + exceedsShare(what, memoryBytes) : null;
     }
 
+    /**
+     * Like {@link #tooLarge(String, boolean, long, long)}, for one command. Its bytes and its objects together may
+     * exceed the share a little, because released versions take such commands.
+     */
+    @Nullable
+    String tooLarge(CommandDecoder command) {
+        CommandSize size = command.size();
+        long memoryBytes = size.memoryBytes();
+        long largerPart = Math.max(size.bytes(), memoryBytes - size.bytes());
+        boolean fits = largerPart <= shareBytes()
+                && memoryBytes <= loops.network().memory().partBytes();
+        return tooLarge("the command", command.mayExceedValue(), size.bytes(), fits ? largerPart : memoryBytes);
+    }
+
     /** The maximum size of a command. See {@link CommandDecoder#mayExceedValue}; a transaction may too. */
     long commandBytesMax(boolean mayExceedValue) {
         long bytes = Math.max(limits().writeBytesMax(), limits().valueBytesMax()) + ARGUMENTS_BYTES;
