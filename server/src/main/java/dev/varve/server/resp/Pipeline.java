@@ -44,6 +44,9 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
 
     private volatile long replyBytes;
 
+    /** The number of keys that the commands name; -1 until that matters. */
+    private volatile long keys = -1;
+
     private boolean awaitsMemory;
 
     /** Read by any thread. */
@@ -124,7 +127,20 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
 
     /** May be called from any thread. */
     final boolean fitsBesideArguments(long replyBytes) {
-        return connection.loop().network().memory().fitsBeside(argumentBytes, Allocator.sizeOf(replyBytes));
+        return connection.loop().network().memory().fitsBeside(argumentBytes, chargeFor(replyBytes));
+    }
+
+    /** A reply that has no other room takes what the keys of its command were charged beyond their objects. */
+    private long chargeFor(long replyBytes) {
+        RequestMemory memory = connection.loop().network().memory();
+        long bytes = Allocator.sizeOf(replyBytes);
+        if (memory.fitsBeside(argumentBytes, bytes)) {
+            return bytes;
+        }
+        if (keys < 0) {
+            keys = commands.stream().mapToLong(command -> command.keys().size()).sum();
+        }
+        return Math.max(Math.max(0, memory.partBytes() - argumentBytes), bytes - keys * CommandSize.SPARE_BYTES);
     }
 
     /** Returns whether all commands read bits of one string. That is read once, and the replies are short. */
@@ -138,7 +154,7 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
     @Override
     public final void withMemory(long bytes, Runnable then) {
         setAwaitsMemory(true);
-        replyBytes = Allocator.sizeOf(bytes);
+        replyBytes = chargeFor(bytes);
         connection.backlog().expect(replyBytes, () -> {
             setAwaitsMemory(false);
             then.run();

@@ -328,6 +328,19 @@ class SizesTest {
         }
     }
 
+    /** The arguments and the reply each take most of a connection's share. */
+    @Test
+    void aLargeCommandGetsALargeReplyThroughEachNode() throws Exception {
+        Row row = new Row(Need.READ, "mget <$key>", null);
+        for (String target : targets) {
+            try (Wire wire = nodes.connect(target, true, null)) {
+                wire.call("SET", "wide", "v".repeat(300));
+                Answer answer = exchange(wire, row, SHORT.withKeys(60_000, _ -> "wide"), target);
+                assertThat(answer.bytes()).as("%s", answer).isEqualTo(60_000L * 300);
+            }
+        }
+    }
+
     private static int most(Row row) {
         if (row.isRedis()) {
             return REDIS_ARGUMENTS_MAX / (row.has("$value") ? 2 : 1);
