@@ -334,11 +334,12 @@ final class SpanningWrite implements Role {
             now.state = State.VOTING;
             pending.waitsFor(WaitObserver.Wait.PREPARE);
             Slices slices = Objects.requireNonNull(now.slices);
-            steps.later(() -> now.locks.prepare(slices::of, now.then(() -> decide(now, slices))));
+            steps.later(() -> now.locks.prepare(slices::of, now.then(() -> decide(now))));
         }
     }
 
-    private void decide(Attempt now, Slices slices) {
+    private void decide(Attempt now) {
+        Slices slices = Objects.requireNonNull(now.slices);
         pending.waitsFor(null);
         if (!isValid(now.run())) {
             repeat(null);
@@ -363,13 +364,14 @@ final class SpanningWrite implements Role {
     @Override
     public void written(PendingCommand write) {
         Attempt now = Objects.requireNonNull(attempt);
+        Slices slices = now.slices;
         StoreException failure = write.failure;
         if (failure == null || failure.outcomeUnknown()) {
             now.locks.abandon();
             forget(now);
         }
         if (failure == null) {
-            coordinator.committed(now.id, Objects.requireNonNull(now.slices).participants(), write.revision);
+            coordinator.committed(now.id, Objects.requireNonNull(slices).participants(), write.revision);
         }
         end();
     }
@@ -425,10 +427,13 @@ final class SpanningWrite implements Role {
         }
     }
 
+    /** A call to a silent shard may still refer to the attempt, whose values are no longer charged. */
     private void forget(Attempt now) {
         if (now.run != null) {
             steps.users().finished(now.run);
         }
+        now.run = null;
+        now.slices = null;
         attempt = null;
     }
 

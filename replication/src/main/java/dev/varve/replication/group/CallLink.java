@@ -49,10 +49,15 @@ final class CallLink implements CommandRouter.Arrival {
         return awaited != null && awaited.advances();
     }
 
-    private void tell(Consumer<RoutedCommand> news) {
+    /** See {@link RoutedCommand#advanced}. */
+    void advanced(long nanos) {
+        tell(awaited -> awaited.advanced(nanos));
+    }
+
+    private void tell(Consumer<RoutedCommand> callback) {
         RoutedCommand awaited = routed;
         if (awaited != null) {
-            news.accept(awaited);
+            callback.accept(awaited);
         }
     }
 }

@@ -49,6 +49,7 @@ final class ProgressQuestions {
         long now = ticker.nanos();
         long sentBy = now - TimeUnit.MILLISECONDS.toNanos(PROGRESS_MILLIS);
         List<RoutedCommand> slow;
+        List<CallLink> links = new ArrayList<>();
         List<ProgressCodec.Awaited> question = new ArrayList<>();
         router.lock.lock();
         try {
@@ -58,21 +59,22 @@ final class ProgressQuestions {
             for (RoutedCommand routed : slow) {
                 RequestId id = Objects.requireNonNull(routed.command.request());
                 question.add(new ProgressCodec.Awaited(ProgressCodec.name(id), routed.timeoutMillis(now)));
+                links.add(routed.link());
             }
         } finally {
             router.lock.unlock();
         }
         if (leader != null && !slow.isEmpty() && ways.reportsProgress(leader)) {
-            ways.askForProgress(leader, question, ageMillis -> progressed(slow, ageMillis, now));
+            ways.askForProgress(leader, question, ageMillis -> progressed(links, ageMillis, now));
         } else { // A script on an older leader may be running until its time limit.
             IntStream ageMillis = slow.stream()
                     .mapToInt(routed -> now - routed.forwardedNanos < routed.scriptNanos() ? 0 : ProgressCodec.NEVER);
-            progressed(slow, ageMillis.toArray(), now);
+            progressed(links, ageMillis.toArray(), now);
         }
     }
 
     /** Notifies the observers. A command that waits for a place advances as half of the slow commands do. */
-    private void progressed(List<RoutedCommand> slow, int[] ageMillis, long askedNanos) {
+    private void progressed(List<CallLink> slow, int[] ageMillis, long askedNanos) {
         int[] sorted = IntStream.of(ageMillis).sorted().toArray();
         int median = sorted.length == 0 ? ProgressCodec.NEVER : sorted[sorted.length / 2];
         router.lock.lock();

@@ -168,7 +168,7 @@ final class RoutedCommand implements Consumer<Outcome> {
         }
     }
 
-    /** See {@link CommandRouter.Arrival}, also for the other news from the leader. */
+    /** See {@link CommandRouter.Arrival}, also for the callbacks below. */
     boolean advances() {
         router.lock.lock();
         try {
