@@ -60,7 +60,7 @@ final class CommandQueue {
 
     private long memoryBytes;
 
-    /** What the large arguments take beyond that; see {@link CommandDecoder#chargedBytes}. */
+    /** What the large arguments take beyond that; see {@link CommandSize#chargedBytes}. */
     private long extraBytes;
 
     private long grownNanos;

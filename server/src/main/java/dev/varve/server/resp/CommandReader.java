@@ -218,7 +218,7 @@ final class CommandReader extends Intake {
         }
     }
 
-    /** Returns by how much {@link CommandDecoder#chargedBytes} exceeds the size of the current command. */
+    /** Returns by how much {@link CommandSize#chargedBytes} exceeds the size of the current command. */
     long extraBytes() {
         return size.chargedBytes() - size.memoryBytes();
     }

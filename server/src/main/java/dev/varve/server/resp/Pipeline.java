@@ -44,7 +44,7 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
 
     private volatile long replyBytes;
 
-    /** The number of keys that the commands name; -1 until that matters. */
+    /** The number of keys that the reads name; -1 until that matters. */
     private volatile long keys = -1;
 
     private boolean awaitsMemory;
@@ -130,17 +130,23 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
         return connection.loop().network().memory().fitsBeside(argumentBytes, chargeFor(replyBytes));
     }
 
-    /** A reply that has no other room takes what the keys of its command were charged beyond their objects. */
+    /**
+     * If the reply of a read does not fit, it uses the spare part of the keys' charge. Arguments that take all the
+     * memory of a request have none, since their charge was cut off there.
+     */
     private long chargeFor(long replyBytes) {
         RequestMemory memory = connection.loop().network().memory();
         long bytes = Allocator.sizeOf(replyBytes);
-        if (memory.fitsBeside(argumentBytes, bytes)) {
+        if (memory.fitsBeside(argumentBytes, bytes) || argumentBytes >= memory.partBytes()) {
             return bytes;
         }
         if (keys < 0) {
-            keys = commands.stream().mapToLong(command -> command.keys().size()).sum();
+            keys = commands.stream()
+                    .filter(command -> command.onlyReads)
+                    .mapToLong(command -> command.keys().size())
+                    .sum();
         }
-        return Math.max(Math.max(0, memory.partBytes() - argumentBytes), bytes - keys * CommandSize.SPARE_BYTES);
+        return Math.max(memory.partBytes() - argumentBytes, bytes - keys * CommandSize.SPARE_BYTES);
     }
 
     /** Returns whether all commands read bits of one string. That is read once, and the replies are short. */

@@ -207,8 +207,8 @@ final class RespServer extends PortContext {
     }
 
     /**
-     * Like {@link #tooLarge(String, boolean, long, long)}, for one command. Its bytes and its objects together may
-     * exceed the share a little, because released versions take such commands.
+     * Like {@link #tooLarge(String, boolean, long, long)}, for one command. Its bytes and its objects must each fit
+     * into the share. Together they may take all that a lone request can get, as in released versions.
      */
     @Nullable
     String tooLarge(CommandDecoder command) {
