@@ -12,12 +12,15 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.IntUnaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
  * The turn of one server at one size in the part 'cold': load, requests, steady writes, overwrite, and a kill. Each
@@ -159,6 +162,7 @@ final class ColdTurn {
         round.add(step.id(), column(), figures(speed));
         round.add(step.id(), column(), steal.figures());
         ended(step.id(), step.title(), writers, waits);
+        say(step.title() + ": " + slowestSeconds(speed.bySecond()));
         if (speed.count() < count) {
             say(step.title() + ": the time is over after " + Report.count(speed.count()) + " keys");
         }
@@ -184,6 +188,17 @@ final class ColdTurn {
                         speed.perSecond(),
                         SLOWEST_SECOND,
                         slowest / Math.max(1, median));
+    }
+
+    /** Names the three slowest seconds, which shows whether a dip is the start of a step, or comes again. */
+    private static String slowestSeconds(double[] bySecond) {
+        double median = Math.max(1, Results.median(bySecond));
+        return IntStream.range(0, bySecond.length)
+                .boxed()
+                .sorted(Comparator.comparingDouble(second -> bySecond[second]))
+                .limit(3)
+                .map(second -> "second " + (second + 1) + " has " + Report.decimal(bySecond[second] / median))
+                .collect(Collectors.joining(", ", "against the median of " + bySecond.length + " seconds, ", ""));
     }
 
     private void writeSteadily() {
