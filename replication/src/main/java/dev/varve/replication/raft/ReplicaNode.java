@@ -43,6 +43,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -106,6 +107,10 @@ public final class ReplicaNode implements AutoCloseable {
     private final CommitNotices notices;
     private final Votes votes = new Votes(this::onPool);
     private final AtomicBoolean closed = new AtomicBoolean();
+
+    /** Allows one such task. It may wait for a slow fsync, and all replicas share the threads of its pool. */
+    private final AtomicBoolean restartsTimer = new AtomicBoolean();
+
     private final LogTruncation truncation;
     private final KnownLeader leader;
     private final ReplicaStateMachine applier;
@@ -342,13 +347,25 @@ public final class ReplicaNode implements AutoCloseable {
     /** Checks disk space and elections. */
     private void look() {
         haste.look(leader.name() != null, vote.term());
-        if (node.isLeaderless()) {
-            onPool(node::restartElectionTimer);
+        if (node.isLeaderless() && restartsTimer.compareAndSet(false, true)) {
+            try {
+                onPool(this::restartElectionTimer);
+            } catch (RejectedExecutionException _) {
+                restartsTimer.set(false); // The next look tries again.
+            }
         }
         truncation.look();
         memory.look();
         largeEntries.look();
         trimRecent();
+    }
+
+    private void restartElectionTimer() {
+        try {
+            node.restartElectionTimer();
+        } finally {
+            restartsTimer.set(false);
+        }
     }
 
     /** Drops the entries from memory that this node has applied, and that its connected followers have. */

@@ -324,8 +324,16 @@ class ReplicaNodeTest {
         Cluster.Member leader = foundWith("before");
         Cluster.Member stands = followers(leader).getFirst();
         String timer = "JRaft-ElectionTimer-<" + cluster.name() + "/" + stands.memberId();
-        CountDownLatch gate = stands.holdSyncs();
+        Cluster.Member rival = followers(leader).getLast();
+        CountDownLatch syncing = new CountDownLatch(1);
+        CountDownLatch gate = new CountDownLatch(1);
+        stands.beforeSyncs(() -> {
+            syncing.countDown();
+            Cluster.await(gate);
+        });
         put(leader, "k", "v");
+        syncing.await();
+        cluster.crash(rival, SimulatedFileSystem::killed); // A vote for it would wait for the disk first.
         cluster.crash(leader, SimulatedFileSystem::killed);
         Eventually.until("it waits for its log", () -> waitsForLog(timer));
 
