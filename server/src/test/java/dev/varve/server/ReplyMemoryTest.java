@@ -44,15 +44,19 @@ class ReplyMemoryTest {
     /** No deadline passes within the test's time. */
     @BeforeEach
     void start(@TempDir Path directory) throws IOException {
+        start(directory, 32 * MIB, 96 * MIB);
+    }
+
+    private void start(Path directory, long requestBytes, long heapBytes) throws IOException {
         Environment real = Environment.system();
         server = VarveServer.start(
                 ServerOptions.builder(directory)
                         .http("127.0.0.1", 0)
                         .resp(new ClusterSettings.Address("127.0.0.1", 0))
-                        .requestMemoryBytes(32 * MIB)
+                        .requestMemoryBytes(requestBytes)
                         .timeouts(Timeouts.defaults().withRequest(Duration.ofHours(1)))
                         .build(),
-                new Environment(real.files(), real.ticker(), real.wallClock(), real.random(), 96 * MIB));
+                new Environment(real.files(), real.ticker(), real.wallClock(), real.random(), heapBytes));
         int port = Objects.requireNonNull(server.respAddress()).getPort();
         first = new RedisSocket(port);
         second = new RedisSocket(port);
@@ -86,10 +90,36 @@ class ReplyMemoryTest {
     }
 
     @Test
-    void aReplyThatCannotFitBesideItsArgumentsGetsAFinalError() throws IOException {
-        assertThat(first.call("EVAL_RO", "return redis.call('hget', KEYS[1], 'a')", "1", "hash", VALUE))
-                .startsWith("-ERR ")
-                .contains("beside the command's arguments", "--memory");
+    void aReplyThatCannotFitBesideItsArgumentsGetsAFinalError(@TempDir Path directory) throws IOException {
+        stop();
+        start(directory, 24 * MIB, 96 * MIB);
+        first.call("SET", "a", VALUE.substring(0, 7 * MIB));
+        first.call("MULTI");
+        first.call("HEXISTS", "hash", VALUE.substring(0, 7 * MIB));
+        first.call("HEXISTS", "hash", VALUE.substring(0, 7 * MIB));
+        first.call("MGET", "a", "a");
+        assertThat(first.call("EXEC")).contains("-ERR ", "beside the command's arguments", "--memory");
+    }
+
+    /** The keys take 8 MB and the reply 19, which is more than requests get together. */
+    @ParameterizedTest
+    @ValueSource(strings = {"0", "1"})
+    void aReplyTakesOverTheMemoryOfItsArguments(String database) throws IOException {
+        String key = "k".repeat(4000);
+        String value = "v".repeat(10_000);
+        first.call("SELECT", database);
+        first.call("SET", key, value);
+        List<String> command = new ArrayList<>(List.of("MGET"));
+        command.addAll(Collections.nCopies(2000, key));
+        first.sendAll(List.of(command));
+        Allocator allocator = Accounts.of(server);
+        Eventually.until("the reply has begun", () -> first.available() > 0);
+        assertThat(allocator.usedBytes(Purpose.REQUEST)).isGreaterThan(10 * MIB);
+
+        String reply = first.reply();
+        assertThat(reply.substring(0, 100)).startsWith("*2000");
+        assertThat(reply.length()).isGreaterThan(2000 * value.length());
+        Accounts.awaitEmpty(server);
     }
 
     @ParameterizedTest

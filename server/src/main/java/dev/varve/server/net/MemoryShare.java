@@ -138,9 +138,14 @@ public final class MemoryShare {
     /** Takes over the memory of the current request, if that is a large one. */
     public void takeFrom(Intake intake) {
         if (RequestMemory.isLarge(intake.leaseBytes())) {
-            chargeTo(intake.leaseTenant());
-            heldBytes += intake.takeLease();
+            takeOver(intake.leaseTenant(), intake.takeLease());
         }
+    }
+
+    /** Takes over large memory that is charged to a tenant. */
+    public void takeOver(Tenant holder, long bytes) {
+        chargeTo(holder);
+        heldBytes += bytes;
     }
 
     /** Makes all that the share holds the memory of the current request. */

@@ -122,6 +122,14 @@ public final class RequestMemory {
         return partBytes;
     }
 
+    /**
+     * The most that the arguments and the reply of a command may have together, as in released versions. If they exceed
+     * {@link #partBytes}, the command is charged that much, so that no other large request runs beside it.
+     */
+    public long loneBytes() {
+        return large.capacity() / 2 * 3;
+    }
+
     /** The most that one request can ever get. */
     long leaseBytesMax() {
         return leaseBytesMax;

@@ -1,6 +1,7 @@
 package dev.varve.server.resp;
 
 import dev.varve.server.net.MemoryShare;
+import dev.varve.server.net.RequestMemory;
 import io.netty.buffer.ByteBuf;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -113,6 +114,14 @@ final class Backlog {
     /** Keeps the memory of the current command until its reply is sent. */
     void keepLease() {
         share.takeFrom(connection.reader());
+    }
+
+    /** Keeps the memory of a command that has run until its reply is sent. */
+    void keepLease(PipedCommand command) {
+        if (RequestMemory.isLarge(command.heldBytes)) {
+            share.takeOver(command.leaseTenant(), command.heldBytes);
+            command.heldBytes = 0;
+        }
     }
 
     /** Reserves memory for the replies to a pipeline, in place of an earlier amount, and then runs a task. */

@@ -13,9 +13,6 @@ final class CommandSize {
     /** The memory for the objects that a command makes of each argument while it runs. */
     static final int OBJECT_BYTES = 192;
 
-    /** The part of that memory which the key of a read does not need. */
-    static final int SPARE_BYTES = 128;
-
     /** The memory of an argument besides its bytes. */
     private static final int ARRAY_BYTES = 32;
 

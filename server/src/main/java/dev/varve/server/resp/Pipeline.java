@@ -44,8 +44,8 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
 
     private volatile long replyBytes;
 
-    /** The number of keys that the reads name; -1 until that matters. */
-    private volatile long keys = -1;
+    /** Whether the reply needs more than {@link #replyBytes}, and so takes over the memory of the arguments. */
+    private boolean replacesArguments;
 
     private boolean awaitsMemory;
 
@@ -127,26 +127,9 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
 
     /** May be called from any thread. */
     final boolean fitsBesideArguments(long replyBytes) {
-        return connection.loop().network().memory().fitsBeside(argumentBytes, chargeFor(replyBytes));
-    }
-
-    /**
-     * If the reply of a read does not fit, it uses the spare part of the keys' charge. Arguments that take all the
-     * memory of a request have none, since their charge was cut off there.
-     */
-    private long chargeFor(long replyBytes) {
         RequestMemory memory = connection.loop().network().memory();
-        long bytes = Allocator.sizeOf(replyBytes);
-        if (memory.fitsBeside(argumentBytes, bytes) || argumentBytes >= memory.partBytes()) {
-            return bytes;
-        }
-        if (keys < 0) {
-            keys = commands.stream()
-                    .filter(command -> command.onlyReads)
-                    .mapToLong(command -> command.keys().size())
-                    .sum();
-        }
-        return Math.max(memory.partBytes() - argumentBytes, bytes - keys * CommandSize.SPARE_BYTES);
+        return memory.fitsBeside(argumentBytes, Allocator.sizeOf(replyBytes))
+                || request().sizeBytes() + replyBytes <= memory.loneBytes();
     }
 
     /** Returns whether all commands read bits of one string. That is read once, and the replies are short. */
@@ -160,7 +143,10 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
     @Override
     public final void withMemory(long bytes, Runnable then) {
         setAwaitsMemory(true);
-        replyBytes = chargeFor(bytes);
+        RequestMemory memory = connection.loop().network().memory();
+        long wanted = Allocator.sizeOf(bytes);
+        replacesArguments = !memory.fitsBeside(argumentBytes, wanted);
+        replyBytes = replacesArguments ? Math.max(0, memory.partBytes() - argumentBytes) : wanted;
         connection.backlog().expect(replyBytes, () -> {
             setAwaitsMemory(false);
             then.run();
@@ -205,6 +191,9 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
 
     /** Gives each command its part of the results; null if a watched key has changed. */
     final void succeed(@Nullable List<Result> results) {
+        if (replacesArguments) {
+            commands.forEach(connection.backlog()::keepLease);
+        }
         close();
         int begin = 0;
         for (int i = 0; i < commands.size(); i++) {

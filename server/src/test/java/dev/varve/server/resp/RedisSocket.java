@@ -26,6 +26,11 @@ public final class RedisSocket implements AutoCloseable {
         in = new BufferedInputStream(socket.getInputStream());
     }
 
+    /** Returns how many bytes have arrived, and are not read yet. */
+    public int available() throws IOException {
+        return in.available();
+    }
+
     /** Sends a command and returns the bytes of its reply, each line end as a space. */
     public String call(String... arguments) throws IOException {
         send(List.of(arguments));

@@ -341,6 +341,39 @@ class SizesTest {
         }
     }
 
+    /** The arguments and the reply together exceed the memory of all requests, so the transactions take turns. */
+    @Test
+    void manyClientsGetLargeRepliesToLargeTransactions() throws Exception {
+        plant(LARGE_KEYS, 1);
+        List<byte[]> large = Wire.command(List.of("HEXISTS", "large/0/hash", "f".repeat(7_500 << 10)));
+        List<byte[]> read = Wire.command(List.of(("MGET" + " large/0".repeat(4)).split(" ")));
+        List<Callable<Answer>> clients = IntStream.range(0, 16)
+                .<Callable<Answer>>mapToObj(i -> () -> execute(targets.get(i % targets.size()), large, large, read))
+                .toList();
+        try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+            for (Future<Answer> answer : threads.invokeAll(clients)) {
+                assertThat(answer.get().bytes()).as("%s", answer.get()).isEqualTo(4L * LARGE.length());
+            }
+        }
+    }
+
+    /** Repeats a transaction until its answer is final. */
+    @SafeVarargs
+    private Answer execute(String node, List<byte[]>... commands) throws IOException {
+        try (Wire wire = nodes.connect(node, true, null)) {
+            Answer answer;
+            do {
+                wire.call("MULTI");
+                for (List<byte[]> command : commands) {
+                    wire.send(command);
+                    assertThat(wire.reply().text()).matches("(?s)(\\+QUEUED|-LOADING).*");
+                }
+                answer = wire.call("EXEC");
+            } while (answer.text().matches("(?s)-(LOADING|UNKNOWN|EXECABORT) .*"));
+            return answer;
+        }
+    }
+
     private static int most(Row row) {
         if (row.isRedis()) {
             return REDIS_ARGUMENTS_MAX / (row.has("$value") ? 2 : 1);
