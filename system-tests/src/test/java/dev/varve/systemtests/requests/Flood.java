@@ -252,9 +252,9 @@ final class Flood {
         }
     }
 
-    /** A client that has repeated its request may meet the effect of its own first attempt. */
+    /** A client that has repeated a request of unknown outcome may meet its own write. */
     private void check(FloodClient client, Answer answer) {
-        if (client.repetitions() > 0 && !alone.isError() && answer.text().equals(again.text())) {
+        if (client.mayHaveWritten() && !alone.isError() && answer.text().equals(again.text())) {
             return;
         }
         boolean isRefused = TOO_LARGE.matcher(answer.toString()).matches()

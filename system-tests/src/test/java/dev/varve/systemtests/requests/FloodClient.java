@@ -18,6 +18,7 @@ final class FloodClient {
     private static final int ATTEMPTS_MAX = 200;
     private static final Duration BACKOFF = Duration.ofMillis(250);
     private static final Pattern TEMPORARY = Pattern.compile("-(LOADING|UNKNOWN|TRYAGAIN) |50[34] ");
+    private static final Pattern NOT_WRITTEN = Pattern.compile("-(LOADING|TRYAGAIN) |503 ");
 
     private final FloodServers servers;
     private final String user;
@@ -25,6 +26,7 @@ final class FloodClient {
     private final Way way;
     private Duration perMebibyte = Duration.ZERO;
     private int repetitions;
+    private boolean mayHaveWritten;
     private String lastRefusal = "";
 
     FloodClient(FloodServers servers, String user, int node) {
@@ -46,6 +48,11 @@ final class FloodClient {
     /** Returns how often a request has been repeated. */
     int repetitions() {
         return repetitions;
+    }
+
+    /** Returns whether an attempt that was repeated may have had an effect. */
+    boolean mayHaveWritten() {
+        return mayHaveWritten;
     }
 
     /** Returns the reason for the last repetition. */
@@ -89,6 +96,7 @@ final class FloodClient {
             } catch (IOException e) { // The server closes slow clients when it lacks memory.
                 lastRefusal = e.toString();
             }
+            mayHaveWritten |= !NOT_WRITTEN.matcher(lastRefusal).lookingAt();
             repetitions++;
             LockSupport.parkNanos(BACKOFF.toNanos());
         }
