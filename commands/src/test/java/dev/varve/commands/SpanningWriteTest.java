@@ -29,6 +29,7 @@ import dev.varve.storage.format.Frames;
 import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.memory.Purpose;
+import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -489,6 +490,28 @@ class SpanningWriteTest {
 
         assertThat(ofParticipants.getLast()).isGreaterThan(40_000);
         assertThat(ofOthers.getLast()).isLessThanOrEqualTo(ofOthers.getFirst());
+    }
+
+    /** Nothing is charged for a write that has ended. */
+    @Test
+    void aCallToASilentShardKeepsNoValueOfAWriteThatHasEnded() {
+        List<WeakReference<byte[]>> values = new ArrayList<>();
+        Script script = new Script("a", view -> {
+            byte[] value = new byte[1000];
+            values.add(new WeakReference<>(value));
+            view.put(bytes("a"), value, 0);
+            view.put(bytes("q"), bytes("1"), 0);
+        });
+        cluster.dropped = (_, request) -> request instanceof ShardRequest.Prepare;
+        Answer answer = new Answer();
+        leader(1).decide(new Write().add(script).command(Sender.ANONYMOUS), WriteSequencer.NO_DEADLINE, answer);
+        cluster.runFor(200);
+
+        cluster.group(1).elect();
+
+        assertThat(await(answer).failure).isNotNull();
+        System.gc();
+        assertThat(values).isNotEmpty().allMatch(value -> value.refersTo(null));
     }
 
     @Test

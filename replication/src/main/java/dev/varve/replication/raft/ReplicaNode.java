@@ -69,7 +69,7 @@ public final class ReplicaNode implements AutoCloseable {
     private static final int STOP_SECONDS = 10;
 
     /** Interval of the checks whether the disk fills up, and whether elections fail to produce a leader. */
-    private static final int LOOK_MILLIS = 500;
+    static final int LOOK_MILLIS = 500;
 
     /** Grace period in which truncated entries stay readable, for readers that JRaft had already sent there. */
     private static final int TRUNCATED_MILLIS = 1000;

@@ -62,6 +62,10 @@ class CommandRouterTest {
     private int ageMillis = ProgressCodec.NEVER;
 
     private List<ProgressCodec.Awaited> asked = List.of();
+
+    /** The questions about progress that the leader "silent" has got. */
+    private final List<Consumer<int[]>> unanswered = new ArrayList<>();
+
     private final List<Runnable> delayed = new ArrayList<>();
     private final List<String> told = new ArrayList<>();
     private boolean sharded;
@@ -109,7 +113,11 @@ class CommandRouterTest {
         @Override
         public void askForProgress(String to, List<ProgressCodec.Awaited> commands, Consumer<int[]> answer) {
             asked = commands;
-            answer.accept(commands.stream().mapToInt(_ -> ageMillis).toArray());
+            if (to.equals("silent")) {
+                unanswered.add(answer);
+            } else {
+                answer.accept(commands.stream().mapToInt(_ -> ageMillis).toArray());
+            }
         }
 
         @Override
@@ -819,6 +827,8 @@ class CommandRouterTest {
     void aCallToASilentLeaderKeepsNothingOfACommandThatHasEnded() {
         leader = "silent";
         WeakReference<byte[]> value = submitValue("a");
+        passSeconds(2);
+        assertThat(unanswered).isNotEmpty();
         leader = "next";
         router.giveUpForwardedTo("silent");
         runDelayed();

@@ -312,10 +312,15 @@ class ReplicaNodeTest {
 
     /** Returns whether a thread waits for the end of a log. */
     private static boolean waitsForLog(String threads) {
+        return threadsIn(threads, "getLastLogId") > 0;
+    }
+
+    private static long threadsIn(String threads, String method) {
         return Thread.getAllStackTraces().entrySet().stream()
                 .filter(each -> each.getKey().getName().startsWith(threads))
-                .flatMap(each -> Arrays.stream(each.getValue()))
-                .anyMatch(frame -> frame.getMethodName().equals("getLastLogId"));
+                .filter(each -> Arrays.stream(each.getValue())
+                        .anyMatch(frame -> frame.getMethodName().equals(method)))
+                .count();
     }
 
     /** Otherwise no node of this process could stand for election after a few of them. */
@@ -342,6 +347,31 @@ class ReplicaNodeTest {
         cluster.crash(stands, SimulatedFileSystem::killed);
 
         Eventually.until("it does not", () -> !waitsForLog(timer));
+    }
+
+    /** All replicas of a process share these threads. */
+    @Test
+    void aNodeWhoseDiskStandsStillTakesOneThreadForItsElectionTimer() throws Exception {
+        Cluster.Member leader = foundWith("before");
+        Cluster.Member stalled = followers(leader).getFirst();
+        Cluster.Member rival = followers(leader).getLast();
+        String candidate = rival.memberId();
+        long term = leader.node().leadingTerm();
+        cluster.crash(rival, SimulatedFileSystem::killed);
+        cluster.crash(leader, SimulatedFileSystem::killed);
+        Eventually.until("it knows no leader", () -> stalled.node().leader() == null);
+        CountDownLatch gate = stalled.holdSyncs();
+        Thread voter = Thread.ofPlatform().start(() -> cluster.grantsVote(stalled, candidate, term + 1, 1000));
+        try {
+            Eventually.until("a restart of the timer waits", () -> threadsIn(VOTERS, "restartElectionTimer") > 0);
+            CountDownLatch looks = new CountDownLatch(4);
+            cluster.transport(stalled).repeat(() -> looks.getCount() == 0, ReplicaNode.LOOK_MILLIS, looks::countDown);
+            looks.await();
+            assertThat(threadsIn(VOTERS, "restartElectionTimer")).isOne();
+        } finally {
+            gate.countDown();
+            voter.join();
+        }
     }
 
     @Test
