@@ -25,6 +25,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Commands keep their arguments while they wait for the memory of their replies, or for {@code EXEC}. */
@@ -103,12 +104,19 @@ class ReplyMemoryTest {
 
     /** The keys take 8 MB and the reply 19, which is more than requests get together. */
     @ParameterizedTest
-    @ValueSource(strings = {"0", "1"})
-    void aReplyTakesOverTheMemoryOfItsArguments(String database) throws IOException {
+    @CsvSource({"0, 0, 0", "1, 0, 0", "0, 100, 0", "0, 0, 5000", "1, 100, 5000"})
+    void aReplyThatExceedsTheRestOfTheMemoryIsSentAndCounted(String database, int watched, int channels)
+            throws IOException {
         String key = "k".repeat(4000);
         String value = "v".repeat(10_000);
         first.call("SELECT", database);
         first.call("SET", key, value);
+        for (int i = 0; i < watched; i++) {
+            first.call("WATCH", "watched" + i);
+        }
+        for (int i = 0; i < channels; i++) {
+            second.call("SUBSCRIBE", "channel" + i);
+        }
         List<String> command = new ArrayList<>(List.of("MGET"));
         command.addAll(Collections.nCopies(2000, key));
         first.sendAll(List.of(command));
@@ -119,7 +127,21 @@ class ReplyMemoryTest {
         String reply = first.reply();
         assertThat(reply.substring(0, 100)).startsWith("*2000");
         assertThat(reply.length()).isGreaterThan(2000 * value.length());
+        first.close();
+        second.close();
         Accounts.awaitEmpty(server);
+    }
+
+    /** Each field takes two regions of the heap. */
+    @Test
+    void aTransactionThatHoldsAllMemoryOfRequestsGetsItsReply() throws IOException {
+        first.call("SET", "a", VALUE.substring(0, 100_000));
+        first.call("MULTI");
+        for (int i = 0; i < 14; i++) {
+            first.call("HEXISTS", "hash", VALUE.substring(0, MIB));
+        }
+        first.call("GET", "a");
+        assertThat(first.call("EXEC")).startsWith("*15");
     }
 
     @ParameterizedTest

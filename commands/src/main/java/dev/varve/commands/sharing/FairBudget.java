@@ -161,6 +161,11 @@ public final class FairBudget {
         lasting = amount;
     }
 
+    /** Returns the amount of {@link #setLasting}. */
+    public long lasting() {
+        return lasting.getAsLong();
+    }
+
     /** Serves the request that has waited for the allocator. */
     private void retry() {
         List<Waiter> served;

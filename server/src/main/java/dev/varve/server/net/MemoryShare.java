@@ -64,7 +64,7 @@ public final class MemoryShare {
         FairBudget budget = memory.large();
         Tenant asking = connection.tenant();
         chargeTo(asking);
-        if (budget.tryTake(asking, wanted)) {
+        if (wanted == 0 || budget.tryTake(asking, wanted)) {
             heldBytes += wanted;
             then.run();
             return;
@@ -83,6 +83,12 @@ public final class MemoryShare {
                         budget.release(asking, wanted);
                     }
                 }));
+    }
+
+    /** Adds bytes that are in use already, whether they fit or not. */
+    public void charge(long bytes) {
+        memory.large().charge(tenant, bytes);
+        heldBytes += bytes;
     }
 
     /** Returns whether {@link #add} waits. */
@@ -138,14 +144,9 @@ public final class MemoryShare {
     /** Takes over the memory of the current request, if that is a large one. */
     public void takeFrom(Intake intake) {
         if (RequestMemory.isLarge(intake.leaseBytes())) {
-            takeOver(intake.leaseTenant(), intake.takeLease());
+            chargeTo(intake.leaseTenant());
+            heldBytes += intake.takeLease();
         }
-    }
-
-    /** Takes over large memory that is charged to a tenant. */
-    public void takeOver(Tenant holder, long bytes) {
-        chargeTo(holder);
-        heldBytes += bytes;
     }
 
     /** Makes all that the share holds the memory of the current request. */

@@ -88,9 +88,18 @@ public final class RequestMemory {
         budget.hurry(waiter, budget.capacity());
     }
 
-    /** Returns whether a request can ever get an amount while so much stays in use. */
+    /** Returns whether a request can get an amount while so much stays in use, beside idle subscribers and the like. */
     public boolean fitsBeside(long heldBytes, long wantedBytes) {
-        return heldBytes + wantedBytes <= partBytes || heldBytes <= partBytes / 4;
+        return grantBeside(heldBytes, wantedBytes) == wantedBytes;
+    }
+
+    /**
+     * Returns how much of an amount a request can get in that case. If that is less, the request then holds all that
+     * requests can have. So no second one can use more than it holds.
+     */
+    public long grantBeside(long heldBytes, long wantedBytes) {
+        long keptBytes = heldBytes + large.lasting();
+        return keptBytes <= partBytes / 4 ? wantedBytes : Math.clamp(partBytes - keptBytes, 0, wantedBytes);
     }
 
     /**
@@ -122,12 +131,9 @@ public final class RequestMemory {
         return partBytes;
     }
 
-    /**
-     * The most that the arguments and the reply of a command may have together, as in released versions. If they exceed
-     * {@link #partBytes}, the command is charged that much, so that no other large request runs beside it.
-     */
-    public long loneBytes() {
-        return large.capacity() / 2 * 3;
+    /** The most that the arguments and the reply of a command may have together. Released versions take that much. */
+    public long commandBytes() {
+        return Math.max(partBytes, large.capacity() / 2 * 3);
     }
 
     /** The most that one request can ever get. */

@@ -1,11 +1,11 @@
 package dev.varve.server.resp;
 
 import dev.varve.server.net.MemoryShare;
-import dev.varve.server.net.RequestMemory;
 import io.netty.buffer.ByteBuf;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,6 +41,9 @@ final class Backlog {
 
     /** The memory for the replies to the pipeline in flight. */
     private long expectedBytes;
+
+    /** What these replies may need beyond that. */
+    private long missingBytes;
 
     Backlog(RespConnection connection) {
         this.connection = connection;
@@ -116,22 +119,30 @@ final class Backlog {
         share.takeFrom(connection.reader());
     }
 
-    /** Keeps the memory of a command that has run until its reply is sent. */
-    void keepLease(PipedCommand command) {
-        if (RequestMemory.isLarge(command.heldBytes)) {
-            share.takeOver(command.leaseTenant(), command.heldBytes);
-            command.heldBytes = 0;
-        }
-    }
-
-    /** Reserves memory for the replies to a pipeline, in place of an earlier amount, and then runs a task. */
-    void expect(long bytes, Runnable then) {
+    /**
+     * Reserves memory for the replies to a pipeline, in place of an earlier amount, and then runs a task. If only a
+     * part can ever be free, it waits for that part. {@link #chargeRest} then counts the rest.
+     *
+     * @param commandBytes what the connection's commands hold
+     * @param then gets the reserved amount
+     */
+    void expect(long bytes, long commandBytes, LongConsumer then) {
         expectedBytes = 0;
         trim(); // A request that holds memory must not wait for more.
-        share.add(bytes, () -> {
-            expectedBytes = bytes;
-            then.run();
+        long granted = connection.loop().network().memory().grantBeside(commandBytes + share.heldBytes(), bytes);
+        share.add(granted, () -> {
+            expectedBytes = granted;
+            missingBytes = bytes - granted;
+            then.accept(granted);
         });
+    }
+
+    /** Counts all of the expected replies, which now exist. Must be called before their commands free memory. */
+    void chargeRest() {
+        if (missingBytes > 0) {
+            share.charge(missingBytes);
+            missingBytes = 0;
+        }
     }
 
     boolean awaitsMemory() {
@@ -150,6 +161,7 @@ final class Backlog {
     /** The expected replies are about to be written, or will not come. */
     void arrived() {
         expectedBytes = 0;
+        missingBytes = 0;
         share.cancel();
     }
 

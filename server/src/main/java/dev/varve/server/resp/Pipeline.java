@@ -44,9 +44,6 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
 
     private volatile long replyBytes;
 
-    /** Whether the reply needs more than {@link #replyBytes}, and so takes over the memory of the arguments. */
-    private boolean replacesArguments;
-
     private boolean awaitsMemory;
 
     /** Read by any thread. */
@@ -127,9 +124,8 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
 
     /** May be called from any thread. */
     final boolean fitsBesideArguments(long replyBytes) {
-        RequestMemory memory = connection.loop().network().memory();
-        return memory.fitsBeside(argumentBytes, Allocator.sizeOf(replyBytes))
-                || request().sizeBytes() + replyBytes <= memory.loneBytes();
+        return request().sizeBytes() + replyBytes
+                <= connection.loop().network().memory().commandBytes();
     }
 
     /** Returns whether all commands read bits of one string. That is read once, and the replies are short. */
@@ -143,11 +139,8 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
     @Override
     public final void withMemory(long bytes, Runnable then) {
         setAwaitsMemory(true);
-        RequestMemory memory = connection.loop().network().memory();
-        long wanted = Allocator.sizeOf(bytes);
-        replacesArguments = !memory.fitsBeside(argumentBytes, wanted);
-        replyBytes = replacesArguments ? Math.max(0, memory.partBytes() - argumentBytes) : wanted;
-        connection.backlog().expect(replyBytes, () -> {
+        connection.backlog().expect(Allocator.sizeOf(bytes), connection.plans().heldBytes(this), granted -> {
+            replyBytes = granted;
             setAwaitsMemory(false);
             then.run();
         });
@@ -191,9 +184,7 @@ abstract class Pipeline extends PendingAnswer implements ResultsReader {
 
     /** Gives each command its part of the results; null if a watched key has changed. */
     final void succeed(@Nullable List<Result> results) {
-        if (replacesArguments) {
-            commands.forEach(connection.backlog()::keepLease);
-        }
+        connection.backlog().chargeRest();
         close();
         int begin = 0;
         for (int i = 0; i < commands.size(); i++) {

@@ -454,15 +454,20 @@ final class PlanRunner {
         if (pipeline == null || !backlog.awaitsMemory() || !connection.channel().isWritable()) {
             return;
         }
-        long leaseBytes = connection.reader().leaseBytes();
-        long heldBytes = connection.queue().heldBytes()
-                + (RequestMemory.isLarge(leaseBytes) ? leaseBytes : 0)
-                + Pipeline.largeBytes(pipeline.commands)
-                + Pipeline.largeBytes(waiting);
+        long heldBytes = heldBytes(pipeline);
         if ((heldBytes > 0 || backlog.holdsInput()) && !backlog.hurry(heldBytes)) {
             pipeline.fail(Refusals.overloaded(
                     "Large commands hold the memory that the reply needs (--memory). Send the command again later."));
         }
+    }
+
+    /** Returns the large memory of the connection's commands, while a pipeline is in flight. */
+    long heldBytes(Pipeline pipeline) {
+        long leaseBytes = connection.reader().leaseBytes();
+        return connection.queue().heldBytes()
+                + (RequestMemory.isLarge(leaseBytes) ? leaseBytes : 0)
+                + Pipeline.largeBytes(pipeline.commands)
+                + Pipeline.largeBytes(waiting);
     }
 
     // ---- Time, and the end ----
