@@ -245,6 +245,8 @@ public final class VarveServer implements AutoCloseable {
         try {
             loops.network().setReads(options.readsAt(served.replica().level()));
             served.users().known().uses().sweep();
+            served.replicas()
+                    .forEach(replica -> replica.store().state().log().stalls().look());
             if (served.replica().store().revision() > 0) { // A new store gets its level with its first write.
                 levels.accept(served.replica().level());
             }

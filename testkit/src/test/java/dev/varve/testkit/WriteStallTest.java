@@ -187,12 +187,15 @@ class WriteStallTest {
             WriteStalls stalls = store.state().log().stalls();
             store.put(key(0), key(0));
             assertThat(stalls.count(Reason.DISK)).isZero();
+            AtomicLong meanwhile = new AtomicLong();
             machine.files().watch(call -> {
                 if (FaultPlan.ofRecords(CallKind.SYNC).test(call)) {
                     machine.clock().advance(Duration.ofSeconds(2));
+                    meanwhile.set(stalls.count(Reason.DISK));
                 }
             });
             store.put(key(1), key(1));
+            assertThat(meanwhile).hasValue(1);
             assertThat(stalls.count(Reason.DISK)).isOne();
         }
     }

@@ -1,5 +1,6 @@
 package dev.varve.storage.io;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.EnumMap;
 import java.util.Locale;
 import java.util.Map;
@@ -46,6 +47,12 @@ public final class WriteStalls {
 
     /** The tallies are guarded by this. */
     private final Map<Reason, Tally> tallies = new EnumMap<>(Reason.class);
+
+    @GuardedBy("this")
+    private boolean writesLog;
+
+    @GuardedBy("this")
+    private long logWriteBeganNanos;
 
     private static final class Tally {
         long count;
@@ -100,20 +107,39 @@ public final class WriteStalls {
         }
     }
 
-    /** Records how long a write of the log and its fsync took. */
-    public void logWritten(long nanos) {
-        if (nanos >= SLOW_DISK_NANOS) {
-            synchronized (this) {
+    /** Records the time at which a write of the log and its fsync begin. One such write runs at a time. */
+    public synchronized void logWriteBegins(long nowNanos) {
+        writesLog = true;
+        logWriteBeganNanos = nowNanos;
+    }
+
+    /** Records the time at which that write has ended. */
+    public void logWriteEnds(long nowNanos) {
+        long nanos;
+        synchronized (this) {
+            nanos = slowDiskNanos(nowNanos);
+            writesLog = false;
+            if (nanos > 0) {
                 tally(Reason.DISK).count++;
                 tally(Reason.DISK).endedNanos += nanos;
             }
-            report(Reason.DISK, nanos, "the disk was slow to write and fsync the log");
         }
+        report(Reason.DISK, nanos, "the disk was slow to write and fsync the log");
+    }
+
+    /** Logs a write of the log that does not end. Its own thread cannot, so another must call this now and then. */
+    public void look() {
+        report(Reason.DISK, slowDiskNanos(ticker.nanos()), "the disk has not finished a write or fsync of the log");
+    }
+
+    /** Returns the duration of the present write of the log; 0 unless it is a stall. */
+    private synchronized long slowDiskNanos(long nowNanos) {
+        return writesLog && nowNanos - logWriteBeganNanos >= SLOW_DISK_NANOS ? nowNanos - logWriteBeganNanos : 0;
     }
 
     /** Returns the number of stalls, including one that has not ended. */
     public synchronized long count(Reason reason) {
-        return tally(reason).count;
+        return tally(reason).count + (reason == Reason.DISK && presentNanos(reason) > 0 ? 1 : 0);
     }
 
     /** Returns the duration of all stalls, including one that has not ended. */
@@ -140,6 +166,9 @@ public final class WriteStalls {
     }
 
     private synchronized long presentNanos(Reason reason) {
+        if (reason == Reason.DISK) {
+            return slowDiskNanos(ticker.nanos());
+        }
         Tally tally = tally(reason);
         return tally.waiting == 0 ? 0 : ticker.nanos() - tally.beganNanos;
     }

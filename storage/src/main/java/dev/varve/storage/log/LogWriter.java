@@ -451,6 +451,7 @@ final class LogWriter {
         if (force) {
             usualBytes += (batch.bytes - usualBytes) / USUAL_GROUPS;
             diskWaits.begin(beganNanos);
+            stalls.logWriteBegins(beganNanos);
         }
         try {
             for (Run run : batch.runs) {
@@ -491,7 +492,7 @@ final class LogWriter {
             if (force) {
                 long endedNanos = ticker.nanos();
                 diskWaits.end(endedNanos);
-                stalls.logWritten(endedNanos - beganNanos);
+                stalls.logWriteEnds(endedNanos);
             }
         }
     }

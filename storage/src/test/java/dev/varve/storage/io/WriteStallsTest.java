@@ -66,16 +66,43 @@ class WriteStallsTest {
 
     @Test
     void aSlowDiskCountsFromATenthOfASecondAndIsLoggedFromASecond() {
-        stalls.logWritten(SECOND / 10 - 1);
-        stalls.logWritten(SECOND / 10);
+        writeLog(SECOND / 10 - 1);
+        writeLog(SECOND / 10);
         assertThat(log).isEmpty();
-        stalls.logWritten(2 * SECOND);
-        stalls.logWritten(3 * SECOND);
+        writeLog(2 * SECOND);
+        writeLog(3 * SECOND);
         assertThat(stalls.count(DISK)).isEqualTo(3);
         assertThat(stalls.nanos(DISK)).isEqualTo(5 * SECOND + SECOND / 10);
         assertThat(log)
                 .containsExactly(
                         "writes have stalled for 2000 ms (disk): the disk was slow to write and fsync the log");
+    }
+
+    private void writeLog(long nanos) {
+        stalls.logWriteBegins(now);
+        now += nanos;
+        stalls.logWriteEnds(now);
+    }
+
+    @Test
+    void aDiskThatHangsIsCountedAndLoggedMeanwhile() {
+        stalls.logWriteBegins(now);
+        now += SECOND / 10 - 1;
+        assertThat(stalls.count(DISK)).isZero();
+        now += 1 + 2 * SECOND;
+        stalls.look();
+        assertThat(stalls.count(DISK)).isOne();
+        assertThat(stalls.nanos(DISK)).isEqualTo(2 * SECOND + SECOND / 10);
+        assertThat(log)
+                .containsExactly(
+                        "writes have stalled for 2100 ms (disk): the disk has not finished a write or fsync of the log");
+
+        stalls.logWriteEnds(now);
+        now += 20 * SECOND;
+        stalls.look();
+        assertThat(stalls.count(DISK)).isOne();
+        assertThat(stalls.nanos(DISK)).isEqualTo(2 * SECOND + SECOND / 10);
+        assertThat(log).hasSize(1);
     }
 
     @Test
