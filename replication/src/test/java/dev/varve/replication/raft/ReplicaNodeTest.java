@@ -19,6 +19,7 @@ import dev.varve.testkit.Eventually;
 import dev.varve.testkit.FaultPlan;
 import dev.varve.testkit.SimulatedFileSystem;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -312,15 +313,10 @@ class ReplicaNodeTest {
 
     /** Returns whether a thread waits for the end of a log. */
     private static boolean waitsForLog(String threads) {
-        return threadsIn(threads, "getLastLogId") > 0;
-    }
-
-    private static long threadsIn(String threads, String method) {
         return Thread.getAllStackTraces().entrySet().stream()
                 .filter(each -> each.getKey().getName().startsWith(threads))
-                .filter(each -> Arrays.stream(each.getValue())
-                        .anyMatch(frame -> frame.getMethodName().equals(method)))
-                .count();
+                .flatMap(each -> Arrays.stream(each.getValue()))
+                .anyMatch(frame -> frame.getMethodName().equals("getLastLogId"));
     }
 
     /** Otherwise no node of this process could stand for election after a few of them. */
@@ -363,15 +359,24 @@ class ReplicaNodeTest {
         CountDownLatch gate = stalled.holdSyncs();
         Thread voter = Thread.ofPlatform().start(() -> cluster.grantsVote(stalled, candidate, term + 1, 1000));
         try {
-            Eventually.until("a restart of the timer waits", () -> threadsIn(VOTERS, "restartElectionTimer") > 0);
+            Eventually.until("a restart of the timer waits", () -> restartsWaitingFor(voter) > 0);
             CountDownLatch looks = new CountDownLatch(4);
             cluster.transport(stalled).repeat(() -> looks.getCount() == 0, ReplicaNode.LOOK_MILLIS, looks::countDown);
             looks.await();
-            assertThat(threadsIn(VOTERS, "restartElectionTimer")).isOne();
+            assertThat(restartsWaitingFor(voter)).isOne();
         } finally {
             gate.countDown();
             voter.join();
         }
+    }
+
+    /** Counts only those that wait for a lock of one thread, since other tests run beside this one. */
+    private static long restartsWaitingFor(Thread owner) {
+        return Arrays.stream(ManagementFactory.getThreadMXBean().dumpAllThreads(false, false))
+                .filter(thread -> thread.getLockOwnerId() == owner.threadId())
+                .filter(thread -> Arrays.stream(thread.getStackTrace())
+                        .anyMatch(frame -> frame.getMethodName().equals("restartElectionTimer")))
+                .count();
     }
 
     @Test
