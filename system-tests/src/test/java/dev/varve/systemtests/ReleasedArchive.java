@@ -3,6 +3,7 @@ package dev.varve.systemtests;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.embedded.EmbeddedStore;
 import dev.varve.storage.Cursor;
@@ -114,7 +115,7 @@ record ReleasedArchive(Path directory) {
                 : Map.of();
     }
 
-    /** Returns the listed keys that a store does not show, in hexadecimal. A plain store reads no chunked string. */
+    /** Returns the listed keys whose values a store hides, in hexadecimal. A plain store reads no chunked string. */
     Set<String> hiddenBy(Store store) throws IOException {
         return store instanceof EmbeddedStore
                 ? Set.of()
@@ -126,12 +127,18 @@ record ReleasedArchive(Path directory) {
     /** See {@link #checkContents(Map, boolean)}. */
     void checkContents(Store store, boolean again) throws IOException {
         Map<String, byte[]> entries = new HashMap<>();
+        Set<String> hidden = hiddenBy(store);
         try (Cursor cursor = store.range(KeyRange.all())) {
             while (cursor.next()) {
-                entries.put(HexFormat.of().formatHex(cursor.key()), cursor.value());
+                String key = HexFormat.of().formatHex(cursor.key());
+                if (hidden.contains(key)) {
+                    assertThatThrownBy(cursor::value).hasMessageContaining("open the store as an EmbeddedStore");
+                } else {
+                    entries.put(key, cursor.value());
+                }
             }
         }
-        checkContents(entries, again, hiddenBy(store));
+        checkContents(entries, again, hidden);
     }
 
     /**

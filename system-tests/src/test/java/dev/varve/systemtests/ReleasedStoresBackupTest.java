@@ -13,6 +13,7 @@ import dev.varve.backup.source.StoppedStoreSource;
 import dev.varve.backup.tasks.BackupCreation;
 import dev.varve.backup.tasks.Destination;
 import dev.varve.backup.tasks.TaskContext;
+import dev.varve.embedded.EmbeddedStore;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.format.FileName;
@@ -78,7 +79,7 @@ class ReleasedStoresBackupTest {
         Restored newest = all.stream()
                 .max(Comparator.comparingLong(each -> each.result.moment().revision()))
                 .orElseThrow();
-        try (Store store = Store.open(newest.data, StoreOptions.defaults(), newest.environment)) {
+        try (Store store = EmbeddedStore.open(newest.data, StoreOptions.defaults(), newest.environment)) {
             archive.checkContents(store, false);
             if (!name.startsWith("0.1.0")) {
                 assertThat(newest.result.users()).isPositive();
@@ -102,7 +103,7 @@ class ReleasedStoresBackupTest {
     void theStoreOfAProgramIsBackedUpWithItsDataAtRest(String version) throws Exception {
         ReleasedArchive archive = ReleasedArchive.unpack(version + "/embedded", directory.resolve("released"));
         Restored restored = backUpAndRestore(archive.directory().resolve("embedded"), directory.resolve("work"));
-        try (Store store = Store.open(restored.data, StoreOptions.defaults(), restored.environment)) {
+        try (Store store = EmbeddedStore.open(restored.data, StoreOptions.defaults(), restored.environment)) {
             archive.checkContents(store, false);
             assertThat(store.stats().valueSegments()).isPositive();
         }
