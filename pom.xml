@@ -66,7 +66,7 @@
     <!-- Whether an ordinary build has this module. See the profile "built". -->
     <varve.ordinary>true</varve.ordinary>
 
-    <archunit.version>1.5.0</archunit.version>
+    <archunit.version>1.5.1</archunit.version>
     <asm.version>9.11.1</asm.version>
     <assertj.version>3.27.7</assertj.version>
     <!-- 2.61.7 retries a request whose token has expired, which S3RepositoryTest forbids. -->
@@ -78,13 +78,13 @@
     <!-- JRaft is compiled against version 3, of whose interface version 4 removes parts. -->
     <disruptor.version>3.4.4</disruptor.version>
     <dropwizard-metrics.version>4.2.40</dropwizard-metrics.version>
-    <errorprone.version>2.52.0</errorprone.version>
+    <errorprone.version>2.54.0</errorprone.version>
     <hash4j.version>0.31.0</hash4j.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
     <jackson.version>3.3.1</jackson.version>
     <jazzer.version>0.30.0</jazzer.version>
     <jctools.version>4.0.7</jctools.version>
-    <jline.version>4.6.0</jline.version>
+    <jline.version>4.7.0</jline.version>
     <jraft.version>1.4.1</jraft.version>
     <jspecify.version>1.0.1</jspecify.version>
     <junit.version>6.1.3</junit.version>
