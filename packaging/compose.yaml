@@ -11,7 +11,7 @@ x-container: &container
   # The image is built locally. A public image of the same name is not Varve.
   pull_policy: never
   read_only: true
-  # zstd unpacks its library here.
+  # LZ4 unpacks its library here, and is slower without it.
   tmpfs: ["/tmp:exec,mode=1777"]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

@@ -44,7 +44,8 @@ module dev.varve.storage {
             dev.varve.server,
             dev.varve.service,
             dev.varve.sharding,
-            dev.varve.testkit;
+            dev.varve.testkit,
+            dev.varve.transfer;
     exports dev.varve.storage.log to
             dev.varve.backup,
             dev.varve.bench,

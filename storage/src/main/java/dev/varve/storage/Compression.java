@@ -1,6 +1,8 @@
 package dev.varve.storage;
 
 import dev.varve.storage.format.Codec;
+import dev.varve.storage.format.UnsupportedVersionException;
+import dev.varve.storage.format.ZstdLibrary;
 
 /**
  * The compression of data that a store rewrites in the background: tables that it merges, and values that it moves out
@@ -29,16 +31,13 @@ public enum Compression {
     Codec codec() {
         try {
             if (this == ZSTD) {
-                codec.maxCompressedBytes(0);
+                ZstdLibrary.require();
             }
             return codec;
-        } catch (LinkageError e) {
+        } catch (UnsupportedVersionException e) {
             throw new StoreException(
                     StoreException.Kind.INVALID_ARGUMENT,
-                    "zstd cannot be used here, since its library cannot be loaded: "
-                            + (e.getCause() == null ? e : e.getCause())
-                            + "; see to it that files can be written to the directory for temporary files, and executed"
-                            + " there, or choose LZ4 if nothing in the store was written with zstd",
+                    e.getMessage() + ", or choose LZ4 if nothing in the store was written with zstd",
                     e);
         }
     }

@@ -1,7 +1,10 @@
 package dev.varve.systemtests;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.github.luben.zstd.Zstd;
+import dev.varve.client.VarveClient;
 import dev.varve.testkit.network.FreePort;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -39,5 +42,49 @@ class TemporaryFilesTest {
         builder.environment().put("TMPDIR", tmpdir.toString());
         assertThat(Program.exitCode(builder.start())).isEqualTo(1);
         return Files.readString(output);
+    }
+
+    /** The JVM's directory cannot exist here. A read-only one, or one in which no file may run, has the same effect. */
+    @Test
+    void zstdIsLoadedFromTmpdirIfTheUsualDirectoryIsUnfit() throws Exception {
+        try (ServerProcess server = new ServerProcess(directory.resolve("server"), List.of()).start();
+                VarveClient client = server.client()) {
+            client.put(new byte[] {'k'}, new byte[1000]);
+            String url = "--url=" + server.url();
+            String work = "--work-dir=" + directory;
+            String repository = directory.resolve("repository").toString();
+            Path packed = Files.write(
+                    directory.resolve("entries.json.zst"),
+                    Zstd.compress("{\"key\":\"a\",\"value\":\"1\"}".getBytes(UTF_8)));
+            List<List<String>> commands = List.of(
+                    List.of("backup", "create", repository, url, work),
+                    List.of("backup", "verify", repository),
+                    List.of("restore", repository, "--data=" + directory.resolve("restored")),
+                    List.of("import", packed.toString(), url));
+            for (List<String> command : commands) {
+                assertThat(runWithoutTmp("", command)).as("%s", command).isEqualTo(1);
+                assertThat(directory.resolve("output"))
+                        .content()
+                        .contains("zstd cannot be loaded", "Set TMPDIR")
+                        .doesNotContain("\tat ");
+                assertThat(runWithoutTmp(directory.toString(), command))
+                        .as("%s", command)
+                        .isZero();
+            }
+            assertThat(runWithoutTmp(
+                            "",
+                            List.of("server", "--http=0", "--data=" + directory.resolve("data"), "--compression=zstd")))
+                    .isNotZero();
+            assertThat(directory.resolve("output")).content().contains("Set TMPDIR", "or choose LZ4");
+        }
+    }
+
+    private int runWithoutTmp(String tmpdir, List<String> arguments) throws Exception {
+        ProcessBuilder builder = new ProcessBuilder(
+                        Program.command(List.of("-Djava.io.tmpdir=/dev/null/tmp"), arguments))
+                .redirectErrorStream(true)
+                .redirectOutput(directory.resolve("output").toFile());
+        builder.environment().put("TMPDIR", tmpdir);
+        return Program.exitCode(builder.start());
     }
 }

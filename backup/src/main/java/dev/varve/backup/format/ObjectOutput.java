@@ -3,6 +3,7 @@ package dev.varve.backup.format;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.storage.format.Codec;
+import dev.varve.storage.format.ZstdLibrary;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
@@ -39,6 +40,7 @@ public final class ObjectOutput extends OutputStream {
 
     /** Begins an object. The target is never closed. */
     public ObjectOutput(String name, OutputStream target) throws IOException {
+        ZstdLibrary.require();
         this.target = target;
         this.digest = digest(name);
         emit(MAGIC, VERSION, 0);

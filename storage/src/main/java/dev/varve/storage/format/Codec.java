@@ -41,7 +41,8 @@ public enum Codec {
         }
 
         @Override
-        int decode(ByteBuffer source, int from, int length, ByteBuffer target) {
+        int decode(ByteBuffer source, int from, int length, ByteBuffer target) throws UnsupportedVersionException {
+            ZstdLibrary.require();
             return Zstd.decode(source, from, length, target);
         }
     };
@@ -79,7 +80,7 @@ public enum Codec {
     abstract int encode(byte[] source, int from, int length, byte[] target, int at);
 
     /** Fills the target from index 0, at most to its limit, and returns the number of bytes. */
-    abstract int decode(ByteBuffer source, int from, int length, ByteBuffer target);
+    abstract int decode(ByteBuffer source, int from, int length, ByteBuffer target) throws UnsupportedVersionException;
 
     /**
      * Compresses bytes.
@@ -146,13 +147,7 @@ public enum Codec {
      * @throws UnsupportedVersionException if the codec's library cannot be loaded
      */
     void decompress(ByteBuffer source, int from, int length, ByteBuffer target) throws UnsupportedVersionException {
-        int restored;
-        try {
-            restored = decode(source, from, length, target);
-        } catch (LinkageError e) {
-            throw new UnsupportedVersionException(
-                    "the files contain data compressed with " + this + ", but its library cannot be loaded: " + e);
-        }
+        int restored = decode(source, from, length, target);
         if (restored != target.limit()) {
             throw new IllegalArgumentException("it has " + restored + " bytes decompressed, not " + target.limit());
         }

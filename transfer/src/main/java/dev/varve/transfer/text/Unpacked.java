@@ -1,6 +1,7 @@
 package dev.varve.transfer.text;
 
 import com.github.luben.zstd.ZstdInputStream;
+import dev.varve.storage.format.ZstdLibrary;
 import dev.varve.transfer.TransferException;
 import java.io.BufferedInputStream;
 import java.io.FilterInputStream;
@@ -58,7 +59,10 @@ public final class Unpacked {
             return new BZip2CompressorInputStream(buffered, true);
         }
         return switch (magic) {
-            case ZSTD, PARALLEL_ZSTD -> new ZstdInputStream(buffered);
+            case ZSTD, PARALLEL_ZSTD -> {
+                ZstdLibrary.require();
+                yield new ZstdInputStream(buffered);
+            }
             case LZ4 -> new FramedLZ4CompressorInputStream(buffered, true);
             case LEGACY_LZ4 -> throw unreadable(name, "the old format of lz4", "lz4");
             case XZ -> throw unreadable(name, "xz", "xz");
