@@ -1,5 +1,6 @@
 package dev.varve.systemtests;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
@@ -587,5 +588,22 @@ class LauncherTest {
                 .startsWith("installed")
                 .contains("-Xmx192m", installed.resolve("lib/a.jar") + ":" + installed.resolve("lib/b.jar"))
                 .endsWith("dev.varve.cli.Main", "server", "--memory=512MiB");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"a:b, has a colon", "\\303\\251, LC_ALL=C.UTF-8"})
+    void aPathFromWhichJavaCannotRunIsRefusedWithTheRemedy(String name, String remedy) throws Exception {
+        ProcessBuilder process = new ProcessBuilder(
+                        "bash",
+                        "-c",
+                        "to=$(printf \"$1\") && mv clone \"$to\" && bash \"$to/varve\" server; code=$?;"
+                                + " mv \"$to\" clone; exit $code",
+                        "bash",
+                        name)
+                .directory(directory.toFile())
+                .redirectError(error.toFile());
+        process.environment().putAll(Map.of("JAVA_HOME", directory + "/jdk", "LC_ALL", "C", "OSTYPE", "linux-gnu"));
+        assertThat(Program.exitCode(process.start())).isEqualTo(1);
+        assertThat(error).content(UTF_8).contains(remedy);
     }
 }
