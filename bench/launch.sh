@@ -22,7 +22,7 @@ launch() {
     mkdir -p "${log%/*}"
     if ! is_built "$root"; then
         echo "bench/$name: building (log: $log)" >&2
-        rm -f "${classpath%/*}/built"
+        rm -f "${classpath%/*}"/{built,varve-bench-*.jar}
         touch "$log.started"
         if ! JAVA_HOME=$jdk mvn --batch-mode --file "$root/pom.xml" -Dquick -Pbench -pl bench -am package \
             dependency:build-classpath -Dmdep.outputFile=target/quick/classpath </dev/null >"$log" 2>&1; then

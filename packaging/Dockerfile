@@ -1,6 +1,6 @@
-# The context is the directory of the program, which `mvn -Pdist package` makes:
+# The context is the directory of the program, from the archive for Linux:
 #
-#   docker build -t varve -f packaging/Dockerfile packaging/target/quick/varve-VERSION
+#   docker build -t varve -f Dockerfile varve-VERSION
 ARG BASE=debian:12-slim
 FROM ${BASE}
 # The manual comes with it, in /opt/varve/docs.

@@ -110,7 +110,7 @@ final class Licences {
             Software of others in Varve
 
             runtime/ is OpenJDK %s from %s, under %s.
-            runtime/legal has its licences. Its supplier provides its sources.
+            runtime/legal has its licences. Its sources are among the downloads of each release of Varve.
 
             lib/ has the following libraries, unchanged. Maven Central has their sources under these names.
             The numbers refer to the texts at the end. In a standard text, the library's notice gives the year and owner.
