@@ -6,6 +6,7 @@ import static dev.varve.redis.RedisCommand.Flag.FAST;
 import dev.varve.commands.events.KeyEvent;
 import dev.varve.commands.operations.Numbers;
 import dev.varve.storage.format.ClusterLevel;
+import java.nio.ByteBuffer;
 
 /** The commands on the bits of a string. Bit 0 is the highest bit of the first byte. */
 final class BitCommands {
@@ -124,15 +125,28 @@ final class BitCommands {
         long[] count = {0};
         if ((start >= 0 || end >= start) && !range.isEmpty()) {
             value.scan(call, range.firstByte(), range.lastByte() + 1, (offset, bytes, from, to) -> {
-                long ones = 0;
-                for (int i = from; i < to; i++) {
-                    ones += Integer.bitCount(bytes[i] & range.mask(offset + (i - from)));
-                }
-                count[0] += ones;
+                count[0] += ones(range, offset, bytes, from, to);
                 return true;
             });
         }
         out.integer(count[0]);
+    }
+
+    /** Counts a piece of a string by words. Only its first and its last byte can have bits outside the range. */
+    private static long ones(Range range, int offset, byte[] bytes, int from, int to) {
+        ByteBuffer words = ByteBuffer.wrap(bytes);
+        long ones = 0;
+        int i = from;
+        while (i < to) {
+            if (i > from && to - i > Long.BYTES) {
+                ones += Long.bitCount(words.getLong(i));
+                i += Long.BYTES;
+            } else {
+                ones += Integer.bitCount(bytes[i] & range.mask(offset + (i - from)));
+                i++;
+            }
+        }
+        return ones;
     }
 
     private static void bitpos(Call call, ReplyWriter out) {

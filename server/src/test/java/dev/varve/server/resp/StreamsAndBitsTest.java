@@ -170,6 +170,21 @@ class StreamsAndBitsTest {
     }
 
     @Test
+    void bitcountIsRightForEachRangeAcrossThreeWords() throws IOException {
+        String value = "abcdefghijklmnopqrstuvwxyz";
+        call("SET letters " + value);
+        for (int first = 0; first < 16; first++) {
+            int ones = 0;
+            for (int last = first; last < 8 * value.length(); last++) {
+                ones += (value.charAt(last / 8) >> (7 - last % 8)) & 1;
+                assertThat(call("BITCOUNT letters " + first + " " + last + " BIT"))
+                        .as("bits %d to %d", first, last)
+                        .isEqualTo(":" + ones);
+            }
+        }
+    }
+
+    @Test
     void aSourceOfBitopCountsEachTimeThatItIsNamed() throws IOException {
         call("SET wide " + "x".repeat(100_000));
         call("SETRANGE chunked " + (LIMIT_BYTES - 1) + " x");
