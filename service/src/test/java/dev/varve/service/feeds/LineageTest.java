@@ -9,7 +9,6 @@ import dev.varve.commands.shards.Merge;
 import dev.varve.replication.messages.BodyReader;
 import dev.varve.replication.messages.BodyWriter;
 import dev.varve.storage.KeyRange;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -54,9 +53,9 @@ class LineageTest {
         if (position >= of(shard).born() && position < of(shard).lost(keys)) {
             return List.of(shard);
         }
-        List<Integer> found = new ArrayList<>();
-        of(shard).divide(keys, position).forEach(share -> found.addAll(find(share.shard(), share.keys(), position)));
-        return found;
+        return of(shard).divide(keys, position).stream()
+                .flatMap(share -> find(share.shard(), share.keys(), position).stream())
+                .toList();
     }
 
     @Test
