@@ -364,7 +364,6 @@ public final class Allocator {
 
     /** Grants what can be granted, and returns the callbacks. */
     @GuardedBy("this")
-    @SuppressWarnings("MixedMutabilityReturnType") // Callers only read the list, and the usual case allocates none.
     private List<Runnable> serve() {
         if (waiting.isEmpty()) {
             return List.of();
