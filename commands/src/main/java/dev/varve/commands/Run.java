@@ -373,6 +373,7 @@ final class Run {
             answer = new Outcome.Committed(0, results);
             return;
         }
+        prior.beforeFrames(view.heldBytes() + computedBytes, view.writtenBytes());
         PreparedWrite write = pending.prepare(
                 proposer,
                 view.logged(changes),

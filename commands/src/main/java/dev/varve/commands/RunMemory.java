@@ -11,6 +11,7 @@ import dev.varve.storage.CollectionChanges;
 import dev.varve.storage.StoreException;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.memory.Account;
 import dev.varve.storage.memory.Allocator;
 import dev.varve.storage.memory.Purpose;
 import java.util.Objects;
@@ -74,6 +75,9 @@ abstract class RunMemory extends RunBudget {
 
     /** Whether it may do so; null until that matters. */
     private @Nullable Boolean mayGrow;
+
+    /** Null unless the run has {@linkplain #beforeFrames borrowed} memory. */
+    private @Nullable Account loan;
 
     RunMemory(PendingCommand command, StateReader state, Host host, ValueMemory memory, boolean slow, int steps) {
         super(command, state, host, slow, steps);
@@ -286,6 +290,35 @@ abstract class RunMemory extends RunBudget {
         beforeArray(PendingCommand.LOG_COPIES * (long) CollectionChanges.largestValueBytes(piece) - valueBytes);
     }
 
+    /**
+     * Borrows the node's own memory for frames that do not fit into the sure part. {@code LMOVE} of the largest element
+     * has that element and its reply by now. The heap has room for a third copy, or for a large entry of Raft.
+     *
+     * @param madeBytes the size of the replies and the computed values
+     */
+    void beforeFrames(long madeBytes, long frameBytes) {
+        Allocator allocator = memory.node().allocator;
+        if (frameBytes < Allocator.LARGE_BYTES
+                || readBytes + paddingBytes + madeBytes + frameBytes <= allocator.sureBytes(Purpose.WORK)) {
+            return;
+        }
+        beforeDisk();
+        loan = allocator.open(Purpose.NODE);
+        boolean granted = loan.awaitBlocking(
+                Allocator.sizeOf(frameBytes), () -> !command.waiting || command.isLateAt(state.nanos()));
+        afterWait();
+        if (!granted) {
+            throw stop(Wait.TURN); // The sequencer fails a command that is late.
+        }
+    }
+
+    /** Called once the run is proposed or dropped. A commit may need that memory, and Raft counts its entries itself. */
+    void endLoan() {
+        if (loan != null) {
+            loan.close();
+        }
+    }
+
     /** See {@link KeyView#holdScratch}. */
     void holdScratch(long bytes) {
         boolean grows = bytes > scratchBytes;
@@ -298,7 +331,7 @@ abstract class RunMemory extends RunBudget {
     /**
      * Charges the allocator, or stops the run. The sum counts an array again for each role that it has, as a row, a
      * reply and a change, and the request holds the arguments and the reply too. What is left of the largest command
-     * fits into the sure part, so only a script can need more.
+     * fits into the sure part, apart from its {@linkplain #beforeFrames frames}. So only a script can need more.
      */
     private void charge() {
         long arrays = valueBytes + paddingBytes + passingBytes;

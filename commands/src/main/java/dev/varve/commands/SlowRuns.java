@@ -200,6 +200,7 @@ final class SlowRuns implements RunBudget.Host {
             actions = decider.outbox.take();
         } finally {
             lock.unlock();
+            run.prior.endLoan();
         }
         sequencer.act(actions);
         return next;

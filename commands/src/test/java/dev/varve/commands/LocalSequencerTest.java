@@ -18,13 +18,17 @@ import dev.varve.storage.memory.Purpose;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(120)
 final class LocalSequencerTest {
@@ -120,6 +124,70 @@ final class LocalSequencerTest {
                     .as("a piece and the write")
                     .isGreaterThan(index + 1);
         }
+    }
+
+    /** Returns the largest value, and writes it to another key. With its frames it has three copies, as LMOVE has. */
+    private record Move() implements EncodedOperation {
+
+        @Override
+        public List<byte[]> keys() {
+            return List.of(new byte[] {0}, new byte[] {1});
+        }
+
+        @Override
+        public Result apply(KeyView view) {
+            byte[] value = Objects.requireNonNull(view.get(keys().getFirst(), Integer.MAX_VALUE))
+                    .bytes();
+            view.hold(value.length);
+            view.put(keys().getLast(), value, 0);
+            return new Result(null, 0, value.clone());
+        }
+
+        @Override
+        public byte[] encode() {
+            throw new UnsupportedOperationException();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aThirdCopyOfTheLargestValueWaitsForAnEntryOfRaft(boolean getsLate, @TempDir Path directory) {
+        int valueBytes = 1_000_000;
+        Allocator allocator =
+                new Allocator(8 << 20, 3 << 19, task -> Thread.ofVirtual().start(task));
+        assertThat(allocator.sureBytes(Purpose.WORK)).isBetween(2L * valueBytes, 3L * valueBytes - 1);
+        Environment system = Environment.system();
+        AtomicLong nanos = new AtomicLong();
+        Environment environment =
+                new Environment(system.files(), nanos::get, system.wallClock(), system.random(), system.heapBytes());
+        try (Store store = Store.open(directory, OPTIONS, environment.with(allocator));
+                ExecutorService pool = Executors.newCachedThreadPool();
+                LocalSequencer sequencer = new LocalSequencer(store, pool);
+                Account request = allocator.open(Purpose.REQUEST)) {
+            request.charge(allocator.sureBytes(Purpose.REQUEST));
+            CompletableFuture<Outcome> outcome = new CompletableFuture<>();
+            try (Account entry = allocator.open(Purpose.NODE)) {
+                entry.charge(Allocator.sizeOf(valueBytes));
+                assertThat(put(sequencer, (byte) 0, valueBytes).join()).isInstanceOf(Outcome.Committed.class);
+
+                sequencer.submit(Commands.transact(new Move()), Durability.ACCEPTED, 1, outcome::complete);
+                while (!allocator.isWanted(Purpose.NODE) && !outcome.isDone()) {
+                    LockSupport.parkNanos(1_000_000);
+                }
+                assertThat(outcome).isNotDone();
+                if (getsLate) {
+                    nanos.set(2);
+                    assertThat(outcome.join())
+                            .isInstanceOfSatisfying(
+                                    Outcome.Failed.class,
+                                    failed -> assertThat(failed.failure()).hasMessageContaining("until its deadline"));
+                }
+            }
+            assertThat(outcome.join() instanceof Outcome.Committed).isEqualTo(!getsLate);
+            assertThat(store.get(new byte[] {1}) == null).isEqualTo(getsLate);
+        }
+        assertThat(allocator.usedBytes(Purpose.NODE)).isZero();
+        assertThat(allocator.waiting()).isZero();
     }
 
     private static CompletableFuture<Outcome> put(LocalSequencer sequencer, byte key, int valueBytes) {
