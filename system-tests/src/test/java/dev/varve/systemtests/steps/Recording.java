@@ -76,8 +76,25 @@ record Recording(
             cluster.lose(procedure.lost);
             run(trial, procedure, laterSplit);
             read(cluster, logs);
+            if (laterSplit != null) {
+                flushMergedShard(cluster);
+            }
             Map<String, SimulatedFileSystem> after = Layout.disks(cluster);
             return new Recording(layout, procedure, laterSplit, logs, after);
+        }
+    }
+
+    /** A store whose checkpoint is at its split links the child when it opens. A move brings a later checkpoint. */
+    private static void flushMergedShard(Cluster cluster) throws IOException {
+        for (Machine machine : cluster.running()) {
+            for (ReplicaReport report : machine.reports()) {
+                if (report.shard() == SurvivorState.MERGED) {
+                    cluster.replica(machine.name, report.shard())
+                            .store()
+                            .state()
+                            .flush();
+                }
+            }
         }
     }
 

@@ -32,7 +32,7 @@ import java.util.stream.Stream;
  */
 record SurvivorState(Recording recording, String node, SortedMap<Integer, Replica> replicas) {
 
-    private static final int MERGED = 3;
+    static final int MERGED = 3;
 
     /** A move has brought the last state of a young shard, although the node lacks the write that has made it. */
     private static final Replica MOVED_IN = new Replica(new Cut("", 0, 0), new Cut("", 0, 0), true);

@@ -44,6 +44,7 @@ class SurvivorStatesTest extends Trials {
             "write, merge and split at f | c | 0: rows 3 / rows 3, 1: decide 1 / decide 1, 2: prepare 1 / prepare 1",
             "write, merge and split at f | c | 0: before / before, 1: split 1 / before, 2: prepare 1 / before, 4: moved in",
             "write, merge and split at f | c | 0: job 1 / before, 1: split 1 / split 1, 2: before / before, 3: members 1 / before, 4: moved in",
+            "write, merge and split at f | a | 0: before / before, 1: writes / before, 3: moved in",
             "write, merge and split at t | a | 0: before / before, 1: before / before, 4: moved in",
             "enabling | c | 0: split 1 / split 1, 1: before / before",
             "move | b | 0: before / before, 1: before / before, 2: before / before",
