@@ -58,7 +58,7 @@ class ScrubTest {
         SimulatedEnvironment machine = SimulatedEnvironment.create(1);
         machine.files().setResidentReads(false);
         try (Store store = Store.open(CheckedStore.DIRECTORY, StoreOptions.defaults(), machine.environment())) {
-            for (int i = 0; i < 2000; i++) {
+            for (int i = 0; i < 1000; i++) { // They fit into one segment. A full one would be deleted after the flush.
                 store.put(Integer.toString(i).getBytes(UTF_8), new byte[100], Durability.ACCEPTED);
             }
             store.flush();
