@@ -43,7 +43,7 @@ final class ValueMover {
     private static final long BATCH_BYTES = 8 << 20;
     private static final int READ_BYTES = 1 << 20;
 
-    /** Such a value ends its batch. It shares no read with another one, and G1 may give it twice its size. */
+    /** Such a value has a batch of its own. It shares no read with another one, and G1 may give it twice its size. */
     private static final int LARGE_BYTES = READ_BYTES / 2;
 
     /** Reading a gap of this size costs less than another read. */
@@ -124,6 +124,10 @@ final class ValueMover {
             target.add(key, keyLength, entry);
             return;
         }
+        long frameBytes = moves || outgrown ? entry.frameBytes(keyLength) : 0;
+        if (frameBytes >= LARGE_BYTES && !batch.isEmpty()) {
+            pass();
+        }
         Row row = new Row(Arrays.copyOf(key, keyLength), entry);
         if (outgrown) {
             row.frame = LoggedFrame.rebuild(row.key, entry);
@@ -134,7 +138,6 @@ final class ValueMover {
         }
         byte[] inline = entry.value();
         batchBytes += keyLength + (inline == null ? 0 : inline.length);
-        long frameBytes = moves || outgrown ? entry.frameBytes(keyLength) : 0;
         batchBytes += frameBytes;
         if (batch.size() >= BATCH_ENTRIES || batchBytes >= BATCH_BYTES || frameBytes >= LARGE_BYTES) {
             pass();
@@ -183,7 +186,7 @@ final class ValueMover {
             long frameBytes = row.entry.frameBytes(row.key.length);
             frames += Allocator.sizeOf(frameBytes);
             if (row.entry.codec() == Frames.NO_CODEC) {
-                compressed = Math.max(compressed, ValueRunWriter.compressionBytes(row.entry.valueLength()));
+                compressed = Math.max(compressed, segments.compressionBytes(row.entry.valueLength()));
             }
         }
         return frames + compressed;

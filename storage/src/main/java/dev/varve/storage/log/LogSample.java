@@ -35,6 +35,7 @@ public final class LogSample {
 
     private final Codec codec;
     private final int inlineBytesMax;
+    private final int compressedBytesMax;
     private final byte[] compressed;
 
     /** The sampled bytes of frames: as logged, and as a value segment would store them. */
@@ -53,7 +54,8 @@ public final class LogSample {
         }
     }
 
-    private LogSample(Codec codec, int inlineBytesMax) {
+    private LogSample(Codec codec, int inlineBytesMax, int compressedBytesMax) {
+        this.compressedBytesMax = compressedBytesMax;
         this.codec = codec;
         this.inlineBytesMax = inlineBytesMax;
         this.compressed = new byte[codec.maxCompressedBytes(SAMPLE_BYTES)];
@@ -64,9 +66,10 @@ public final class LogSample {
      *
      * @param segments log segments, which must stay open meanwhile
      * @param inlineBytesMax values up to this size are in the tables, and are not moved
+     * @param compressedBytesMax see {@link SegmentSet#compressedBytesMax}
      */
-    public static LogSample of(List<Segment> segments, Codec codec, int inlineBytesMax) {
-        LogSample sample = new LogSample(codec, inlineBytesMax);
+    public static LogSample of(List<Segment> segments, Codec codec, int inlineBytesMax, int compressedBytesMax) {
+        LogSample sample = new LogSample(codec, inlineBytesMax, compressedBytesMax);
         int step = Math.ceilDiv(segments.size(), SEGMENTS);
         for (int i = 0; i < segments.size(); i += step) {
             try {
@@ -122,7 +125,7 @@ public final class LogSample {
             int end = (int) Math.min(to, frameEnd);
             if (bytes.get(at + 4) == FrameKind.PUT && frameEnd - valueAt > inlineBytesMax) {
                 byte[] value = copy(bytes, valueAt, end);
-                int length = frameEnd - valueAt > ValueSegmentWriter.COMPRESSED_BYTES_MAX
+                int length = frameEnd - valueAt > compressedBytesMax
                         ? 0
                         : codec.compress(value, 0, value.length, compressed, 0);
                 loggedBytes += end - at;

@@ -22,6 +22,12 @@ public final class SegmentSet implements Closeable {
 
     private static final long UNCHARGED_BYTES = 2 << 20;
 
+    /** A larger value is never compressed. */
+    private static final int COMPRESSED_BYTES_MAX = 16 << 20;
+
+    /** An array takes whole regions of the heap, and a codec may expand a value. */
+    private static final int COPY_MARGIN_BYTES = 2 << 20;
+
     /** Copied when it grows, so that readers need no lock. */
     private volatile @Nullable Segment[] byNumber = new Segment[16];
 
@@ -51,6 +57,17 @@ public final class SegmentSet implements Closeable {
             throw new InterruptedIOException("interrupted while waiting for memory");
         }
         return memory;
+    }
+
+    /** Returns the size of the largest value that is compressed. It must fit into the node's reserve with its copy. */
+    public int compressedBytesMax() {
+        long bytes = allocator.sureBytes(Purpose.NODE) / 2 - COPY_MARGIN_BYTES;
+        return allocator.isLimited() ? Math.clamp(bytes, 4 << 20, COMPRESSED_BYTES_MAX) : COMPRESSED_BYTES_MAX;
+    }
+
+    /** Returns the memory that the compression of a value takes. No codec expands a value by more than a 64th. */
+    public long compressionBytes(int valueLength) {
+        return valueLength > compressedBytesMax() ? 0 : Allocator.sizeOf(valueLength + valueLength / 64L);
     }
 
     Segment add(SegmentAllocator.Fresh fresh) {

@@ -1,7 +1,6 @@
 package dev.varve.storage.log;
 
 import dev.varve.storage.format.FrameCursor;
-import dev.varve.storage.memory.Allocator;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,13 +50,5 @@ public final class ValueRunWriter {
     public void abandon() {
         written.forEach(values::remove);
         written.clear();
-    }
-
-    /** Returns the memory that {@link #add} takes to compress a value. */
-    public static long compressionBytes(int valueLength) {
-        // No codec expands a value by more than a 64th.
-        return valueLength > ValueSegmentWriter.COMPRESSED_BYTES_MAX
-                ? 0
-                : Allocator.sizeOf(valueLength + valueLength / 64L);
     }
 }

@@ -19,15 +19,13 @@ import java.nio.ByteOrder;
  */
 final class ValueSegmentWriter {
 
-    /** A larger value stays as it is. Compressing it would take a second copy, for which no budget has room. */
-    static final int COMPRESSED_BYTES_MAX = 16 << 20;
-
     /** A larger buffer for compression serves one value. */
     private static final int KEPT_BYTES_MAX = 1 << 20;
 
     private final Segment segment;
     private final Codec codec;
     private final boolean thorough;
+    private final int compressedBytesMax;
     private final BufferPool buffers;
     private final ByteBuffer buffer;
     private ByteBuffer compressed = ByteBuffer.allocate(0);
@@ -40,13 +38,16 @@ final class ValueSegmentWriter {
      * @param segment a new segment
      * @param codec compresses values
      * @param thorough true to {@linkplain Codec#compressThoroughly take more time} for that
+     * @param compressedBytesMax a larger value stays as it is
      * @param buffers pool of write buffers
      */
-    ValueSegmentWriter(Segment segment, StoreId storeId, Codec codec, boolean thorough, BufferPool buffers)
+    ValueSegmentWriter(
+            Segment segment, StoreId storeId, Codec codec, boolean thorough, int compressedBytesMax, BufferPool buffers)
             throws IOException {
         this.segment = segment;
         this.codec = codec;
         this.thorough = thorough;
+        this.compressedBytesMax = compressedBytesMax;
         this.buffers = buffers;
         this.buffer = buffers.take(ValueSegments.BUFFER_BYTES);
         write(new FileHeader(FileKind.VALUES, storeId, segment.id()).encode());
@@ -88,7 +89,7 @@ final class ValueSegmentWriter {
                 + frame.keyLength()
                 + frame.originalLength();
         int stored =
-                frame.codec() == Frames.NO_CODEC && frame.valueLength() <= COMPRESSED_BYTES_MAX ? compress(frame) : 0;
+                frame.codec() == Frames.NO_CODEC && frame.valueLength() <= compressedBytesMax ? compress(frame) : 0;
         if (stored > 0) {
             int length = compressed.limit();
             compressed.putInt(0, Checksum.of(compressed, Integer.BYTES, length - Integer.BYTES) ^ salt);

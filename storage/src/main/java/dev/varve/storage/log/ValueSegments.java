@@ -101,7 +101,7 @@ public final class ValueSegments {
         StoreFile file = files.create(path(id));
         Segment segment = segments.addValues(id, file);
         try {
-            return new ValueSegmentWriter(segment, storeId, codec, thorough, buffers);
+            return new ValueSegmentWriter(segment, storeId, codec, thorough, segments.compressedBytesMax(), buffers);
         } catch (IOException | RuntimeException | Error e) {
             remove(segment);
             throw e;

@@ -69,7 +69,11 @@ final class ColdLogSurvey {
             Set<Long> ids = cold.stream().map(Segment::id).collect(Collectors.toSet());
             ColdLog known = last;
             if (known == null || !known.ids().equals(ids)) {
-                LogSample sample = LogSample.of(cold, options.codec(), options.inlineValueBytes());
+                LogSample sample = LogSample.of(
+                        cold,
+                        options.codec(),
+                        options.inlineValueBytes(),
+                        log.segments().compressedBytesMax());
                 report(ids, sample.storedPart(), sample.isScattered());
             } else if (--looks <= 0) {
                 report(ids, known.storedPart(), known.scattered());

@@ -33,6 +33,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.LongAccumulator;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -130,6 +131,39 @@ class ValueMoverTest {
             });
             assertThat(mover.movedBytes()).isGreaterThan(value.length);
         }
+        segments.close();
+    }
+
+    /** Clients may hold all other memory, and a merge is served in any case. This is the smallest server. */
+    @ParameterizedTest
+    @ValueSource(ints = {1 << 20, 4 << 20, 9 << 19, 6 << 20, 8 << 20})
+    void aMergeStaysWithinTheReserveOfTheNode(int largeBytes) throws IOException {
+        Allocator allocator = new Allocator(96 << 20, 13 << 20, Runnable::run);
+        SegmentSet segments = new SegmentSet(allocator);
+        LongAccumulator highest = new LongAccumulator(Math::max, 0);
+        FileSystem files = InterceptedFiles.wrap(
+                DiskFileSystem.instance(), (_, _) -> highest.accumulate(allocator.usedBytes(Purpose.NODE)));
+        AtomicLong ids = new AtomicLong();
+        ValueSegments values = new ValueSegments(
+                files, directory, new StoreId(1, 2), ids::incrementAndGet, 64 << 20, Codec.LZ4, segments);
+        List<IndexEntry> written = new ArrayList<>();
+        ValueMover writer =
+                new ValueMover(segments, values.newRun(), Set.of(), () -> true, 0, (_, _, entry) -> written.add(entry));
+        for (byte i = 0; i <= 30; i++) {
+            byte[] key = {i};
+            byte[] value = new byte[i < 30 ? 250_000 : largeBytes];
+            new Random(i).nextBytes(value);
+            writer.add(IndexKey.of(Frames.USER, key), 2, inline(key, value));
+        }
+        Set<Long> victims = Set.of(writer.finish().getFirst().id());
+
+        ValueMover mover = new ValueMover(segments, values.newRun(), victims, () -> true, 0, (_, _, _) -> {});
+        for (byte i = 0; i <= 30; i++) {
+            mover.add(IndexKey.of(Frames.USER, new byte[] {i}), 2, written.get(i));
+        }
+        mover.finish();
+        assertThat(mover.movedBytes()).isGreaterThan(30L * 250_000 + largeBytes);
+        assertThat(highest.get()).isBetween((long) largeBytes, allocator.sureBytes(Purpose.NODE));
         segments.close();
     }
 
