@@ -312,7 +312,7 @@ abstract class RunMemory extends RunBudget {
         }
     }
 
-    /** Called once the run is proposed or dropped. A commit may need that memory, and Raft counts its entries itself. */
+    /** Called once the run is proposed or dropped. A commit may need that memory, and Raft counts its own entries. */
     void endLoan() {
         if (loan != null) {
             loan.close();
