@@ -284,9 +284,7 @@ class CollectionTest {
                 write(store, 10);
                 store.compact();
                 assertThat(store.stats().flushes()).isEqualTo(1);
-                assertThat(store.stats().movedBytes())
-                        .as("values of both versions")
-                        .isGreaterThan(data * 5 / 4);
+                assertThat(store.stats().movedBytes()).isGreaterThan(data * 3 / 2);
                 assertThat(snapshot.get(key(7))).isEqualTo(noise(7, 0));
             }
             long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
