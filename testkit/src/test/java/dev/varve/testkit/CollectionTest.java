@@ -272,6 +272,23 @@ class CollectionTest {
         }
     }
 
+    /** These files need several passes. Each drops so many segments that a merge thread deletes them afterwards. */
+    @Test
+    void compactWaitsForAllPassesAlthoughDeletionsAreSlow() {
+        StoreOptions oneFlush = OPTIONS.withMemtableBytes(8 << 20).withCheckpoint(64 << 20, 100_000);
+        machine.files().watch(call -> {
+            if (call.kind() == CallKind.DELETE && call.path().toString().endsWith(".log")) {
+                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(20));
+            }
+        });
+        try (CheckedStore checked = CheckedStore.open(machine, oneFlush)) {
+            Store store = checked.store();
+            write(store, 0);
+            store.compact();
+            assertThat(store.stats().spaceAmplification()).isLessThan(1.5);
+        }
+    }
+
     /** All is flushed at once, so that one pass moves what the reader needs together with what is needed by all. */
     @Test
     void whatWasMovedForAReaderGoesByItselfWhenHeHasGone() {

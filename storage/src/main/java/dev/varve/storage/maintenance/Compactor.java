@@ -103,6 +103,9 @@ public final class Compactor implements AutoCloseable {
     /** Number of tables that are being rewritten to free space. Guarded by lock. */
     private int collecting;
 
+    /** Number of merges that have ended. Guarded by lock. */
+    private long endedMerges;
+
     /**
      * The damage that excludes a table from merges, or may do so again soon; null if there is none. Written under the
      * lock.
@@ -216,17 +219,21 @@ public final class Compactor implements AutoCloseable {
             failure = null;
             paused = false;
             pauseNanos = 0;
-            changed.signalAll();
-            while (!busy.isEmpty() || due() != null) {
+            long before;
+            do { // Segments that await deletion count as live data, and so can hide that another pass is due.
+                before = endedMerges;
+                deleteUnusedWithoutLock();
+                changed.signalAll();
+                while (!busy.isEmpty() || due() != null) {
+                    throwIfFailed();
+                    looked.awaitUninterruptibly();
+                }
                 throwIfFailed();
-                looked.awaitUninterruptibly();
-            }
-            throwIfFailed();
+            } while (endedMerges != before);
         } finally {
             asked--;
             lock.unlock();
             awaiting.decrementAndGet();
-            editor.deleteUnused();
         }
     }
 
@@ -584,6 +591,7 @@ public final class Compactor implements AutoCloseable {
         try {
             compaction.inputs().forEach(table -> busy.remove(table.id()));
             collecting -= compaction.isRewriting() ? 1 : 0;
+            endedMerges++;
             changed.signalAll();
             looked.signalAll();
         } finally {
