@@ -19,6 +19,7 @@ import com.alipay.sofa.jraft.rpc.impl.core.ReadIndexRequestProcessor;
 import com.alipay.sofa.jraft.rpc.impl.core.RequestVoteRequestProcessor;
 import com.alipay.sofa.jraft.rpc.impl.core.TimeoutNowRequestProcessor;
 import com.alipay.sofa.jraft.storage.LogManager;
+import com.alipay.sofa.jraft.util.ThreadPoolMetricRegistry;
 import com.alipay.sofa.jraft.util.ThreadPoolsFactory;
 import com.google.protobuf.Message;
 import dev.varve.replication.transport.RaftTransport;
@@ -797,9 +798,16 @@ public final class ReplicaNode implements AutoCloseable {
         largeEntries.close();
         appends.destroy();
         RaftAddresses.remove(self.getEndpoint());
+        forgetTimers();
         transport.close();
         votes.cancel();
         closeQuietly(vote);
         closeQuietly(store::close);
+    }
+
+    /** JRaft measures each timer of a node in a static registry, and would keep up to 200 KB there for good. */
+    private void forgetTimers() {
+        String id = node.getNodeId().toString();
+        ThreadPoolMetricRegistry.metricRegistry().removeMatching((name, _) -> name.endsWith(id));
     }
 }

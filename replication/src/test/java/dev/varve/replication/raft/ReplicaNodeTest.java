@@ -6,8 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.alipay.sofa.jraft.Node;
 import com.alipay.sofa.jraft.NodeManager;
+import com.alipay.sofa.jraft.entity.NodeId;
 import com.alipay.sofa.jraft.util.ByteBufferCollector;
 import com.alipay.sofa.jraft.util.RecyclableByteBufferList;
+import com.alipay.sofa.jraft.util.ThreadPoolMetricRegistry;
+import com.codahale.metrics.MetricRegistry;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.FileKind;
 import dev.varve.storage.format.FileName;
@@ -255,6 +258,19 @@ class ReplicaNodeTest {
 
         assertThat(stopping.failure()).isNull();
         assertThat(pending.get(60, TimeUnit.SECONDS)).isEqualTo(2);
+    }
+
+    /** Each split, merge and move starts and stops replicas. */
+    @Test
+    void aStoppedNodeLeavesNoTimersInJRaft() throws Exception {
+        Cluster.Member follower = followers(foundWith("before")).getFirst();
+        String id = new NodeId(cluster.name(), RaftSettings.peer(follower.memberId())).toString();
+        MetricRegistry registry = ThreadPoolMetricRegistry.metricRegistry();
+        Eventually.until("it has a timer", () -> registry.getNames().stream().anyMatch(name -> name.endsWith(id)));
+
+        follower.node().close();
+
+        assertThat(registry.getNames()).noneMatch(name -> name.endsWith(id));
     }
 
     @Test
