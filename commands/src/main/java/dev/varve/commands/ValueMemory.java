@@ -77,8 +77,8 @@ final class ValueMemory {
         /** See {@link Role#servesAttempt}. Set before the command takes memory in its role. */
         boolean isParticipant;
 
-        /** A slow run may go on after its command was answered. */
-        private boolean ended;
+        /** A slow run may go on after its command was answered. Also read without the lock. */
+        private volatile boolean ended;
 
         /** Whether a slow run is in progress. Its arrays need the account until it ends. Written without the lock. */
         private volatile boolean runs;
@@ -88,6 +88,9 @@ final class ValueMemory {
 
         /** Null until the command needs a large amount. */
         private volatile @Nullable Account account;
+
+        /** Counts the arguments of an answered command until its slow run ends; or null. */
+        private @Nullable Account arguments;
 
         /** What the account must hold before the command runs again. */
         private long neededBytes;
@@ -175,9 +178,14 @@ final class ValueMemory {
 
     @GuardedBy("node")
     private void closeIfEnded(Share share) {
-        Account account = share.account;
-        if (account != null && share.ended && !share.runs) {
-            account.close();
+        if (share.ended && !share.runs) {
+            Account account = share.account;
+            if (account != null) {
+                account.close();
+            }
+            if (share.arguments != null) {
+                share.arguments.close();
+            }
         }
     }
 
@@ -193,7 +201,7 @@ final class ValueMemory {
             run.run();
         } finally {
             share.runs = false;
-            if (share.account != null) {
+            if (share.ended) {
                 synchronized (node) {
                     closeIfEnded(share);
                 }
@@ -353,10 +361,21 @@ final class ValueMemory {
                 if (share.waiter != null && !(share.waits && budgetOf(share).cancel(share.waiter))) {
                     granted.remove(command);
                 }
+                if (share.runs && share.arguments == null && command.sizeBytes >= Allocator.LARGE_BYTES) {
+                    share.arguments = countArguments(command);
+                }
                 closeIfEnded(share);
                 shrink(share, 0);
             }
         }
+    }
+
+    /** Takes the place of a request that its answer frees. Otherwise the next one would count as the only one. */
+    private Account countArguments(PendingCommand command) {
+        WaitObserver sender = command.command.observer();
+        Account account = node.allocator.open(sender != null && sender.isOfPeer() ? Purpose.PEER : Purpose.REQUEST);
+        account.adopt(Allocator.sizeOf(command.sizeBytes));
+        return account;
     }
 
     long capacityBytes() {

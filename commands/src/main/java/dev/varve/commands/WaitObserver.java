@@ -54,4 +54,9 @@ public interface WaitObserver {
     default @Nullable Executor eventLoop() {
         return null;
     }
+
+    /** Returns whether another node has forwarded the command. */
+    default boolean isOfPeer() {
+        return false;
+    }
 }

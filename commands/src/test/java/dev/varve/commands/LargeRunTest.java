@@ -43,6 +43,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Scripts that pass the limits of a request. */
 @Timeout(300)
@@ -200,14 +202,55 @@ final class LargeRunTest implements Proposer {
         assertThat(allocator.usedBytes(Purpose.WORK)).isZero();
     }
 
+    /** The answer frees the memory of the request, but the run still has the arguments. */
+    @ParameterizedTest
+    @EnumSource(names = {"REQUEST", "PEER"})
+    void theArgumentsOfARunStayCountedAfterItsAnswer(Purpose origin) throws InterruptedException {
+        int argumentBytes = 1 << 20;
+        Semaphore running = new Semaphore(0);
+        Semaphore resumed = new Semaphore(0);
+        EncodedOperation slow = withArguments(
+                argumentBytes,
+                _ -> { // So large a command runs on the pool.
+                    running.release();
+                    resumed.acquireUninterruptibly();
+                });
+        WaitObserver sender = new WaitObserver() {
+            @Override
+            public boolean isOfPeer() {
+                return origin == Purpose.PEER;
+            }
+        };
+        Command command = Commands.transact(slow);
+        CompletableFuture<Outcome> outcome = submit(command.by(command.sender(), sender));
+        running.acquire();
+        try {
+            assertThat(allocator.usedBytes(origin)).isZero();
+            sequencer.suspend(new StoreException(StoreException.Kind.NO_LEADER, "stepped down"));
+            assertThat(outcome.join()).isInstanceOf(Outcome.Failed.class);
+            assertThat(allocator.usedBytes(origin)).isGreaterThanOrEqualTo(argumentBytes);
+        } finally {
+            resumed.release();
+        }
+        pool.close();
+        assertThat(allocator.usedBytes(origin)).isZero();
+    }
+
     @Test
     void aCommandHasTheMemoryToCopyItsLargeArgumentsBeforeItRuns() {
         int argumentBytes = 1 << 20;
         long[] charged = new long[1];
-        EncodedOperation copying = new EncodedOperation() {
+        EncodedOperation copying = withArguments(argumentBytes, _ -> charged[0] = allocator.usedBytes(Purpose.WORK));
+
+        assertThat(submit(Commands.transact(copying)).join()).isInstanceOf(Outcome.Committed.class);
+        assertThat(charged[0]).isGreaterThanOrEqualTo(3L * argumentBytes);
+    }
+
+    private static EncodedOperation withArguments(int argumentBytes, Consumer<KeyView> action) {
+        return new EncodedOperation() {
             @Override
             public Result apply(KeyView view) {
-                charged[0] = allocator.usedBytes(Purpose.WORK);
+                action.accept(view);
                 return new Result(null, 0, null);
             }
 
@@ -226,9 +269,6 @@ final class LargeRunTest implements Proposer {
                 throw new UnsupportedOperationException();
             }
         };
-
-        assertThat(submit(Commands.transact(copying)).join()).isInstanceOf(Outcome.Committed.class);
-        assertThat(charged[0]).isGreaterThanOrEqualTo(3L * argumentBytes);
     }
 
     @Test

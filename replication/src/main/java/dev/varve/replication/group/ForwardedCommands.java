@@ -117,6 +117,11 @@ public final class ForwardedCommands {
         }
 
         @Override
+        public boolean isOfPeer() {
+            return true;
+        }
+
+        @Override
         public void accept(Outcome outcome) {
             answered = true;
             String known = name;
