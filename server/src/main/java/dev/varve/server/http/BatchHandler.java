@@ -1,12 +1,16 @@
 package dev.varve.server.http;
 
 import dev.varve.commands.Write;
-import dev.varve.commands.sharing.FairBudget;
 import dev.varve.commands.sharing.Tenant;
 import dev.varve.protocol.Problem;
 import dev.varve.protocol.ProblemException;
 import dev.varve.server.net.Refusals;
+import dev.varve.server.net.RequestMemory;
 import dev.varve.service.WriteTerms;
+import dev.varve.storage.memory.Account;
+import dev.varve.storage.memory.Allocator;
+import dev.varve.storage.memory.Purpose;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,10 +26,9 @@ final class BatchHandler {
     private static final Logger logger = LoggerFactory.getLogger(BatchHandler.class);
 
     private final HttpConnection connection;
-    /** The number of the parse in progress, counted from 1; 0 if there is none. */
-    private long awaited;
 
-    private long begunCount;
+    /** The parse of the current request; null if there is none. */
+    private @Nullable LargeParse awaited;
 
     /**
      * A parsed batch, or the reason why it was refused.
@@ -63,35 +66,79 @@ final class BatchHandler {
     void begin(Request request, WriteTerms terms, byte[] json, Form form) {
         long leaseBytes = connection.reader().leaseBytes();
         Tenant tenant = connection.reader().leaseTenant();
+        Supplier<Parsed> parser = () -> parse(json, form, tenant, leaseBytes);
         if (json.length <= PARSED_ON_LOOP_BYTES_MAX) {
-            finish(request, terms, parse(json, form, tenant, leaseBytes));
+            finish(request, terms, parser.get());
             return;
         }
-        long parse = ++begunCount;
-        awaited = parse;
-        boolean begun = connection.server().readPool().begin(tenant, () -> {
-            Parsed parsed = parse(json, form, tenant, leaseBytes);
-            connection.later(() -> {
-                if (awaited == parse) {
-                    awaited = 0;
-                    finish(request, terms, parsed);
-                    connection.reader().advance();
-                } else {
-                    largeRequests().release(tenant, parsed.entriesBytes());
-                }
-            });
-        });
-        if (!begun) {
-            awaited = 0;
-            finish(request, terms, Parsed.refused(Refusals.overloaded("Too many batches are waiting to be parsed.")));
-        }
+        long copiesBytes = json.length < Allocator.LARGE_BYTES ? 0 : 2 * Allocator.sizeOf(json.length);
+        awaited = new LargeParse(request, terms);
+        awaited.begin(parser, Math.min(copiesBytes, memory().workBytesBeside(leaseBytes)));
     }
 
     /** Cancels a batch that is being parsed. Nothing of it has been stored. */
     boolean abandon() {
-        boolean waiting = awaited != 0;
-        awaited = 0;
-        return waiting;
+        LargeParse parse = awaited;
+        awaited = null;
+        if (parse != null && !parse.isInPool) {
+            parse.release(0);
+        }
+        return parse != null;
+    }
+
+    /**
+     * A parse on the read pool. It keeps the memory of its request until it ends, also if it is abandoned. Its copies
+     * count as work too, because a small heap cannot hold them beside the copies of a large command.
+     */
+    private final class LargeParse {
+        private final Request request;
+        private final WriteTerms terms;
+        private final Tenant tenant = connection.reader().leaseTenant();
+        private final long leaseBytes = connection.reader().takeLease();
+        private final Account copies = memory().allocator().open(Purpose.WORK);
+        private boolean isInPool;
+
+        LargeParse(Request request, WriteTerms terms) {
+            this.request = request;
+            this.terms = terms;
+        }
+
+        void begin(Supplier<Parsed> parser, long copiesBytes) {
+            if (copies.tryCharge(copiesBytes)) {
+                handToPool(parser);
+            } else {
+                copies.await(copiesBytes, () -> connection.later(() -> handToPool(parser)));
+            }
+        }
+
+        private void handToPool(Supplier<Parsed> parser) {
+            if (equals(awaited)) {
+                isInPool = true;
+                if (!connection.server().readPool().begin(tenant, () -> end(parser.get()))) {
+                    end(Parsed.refused(Refusals.overloaded("Too many batches are waiting to be parsed.")));
+                }
+            }
+        }
+
+        /** May be called on any thread. */
+        private void end(Parsed parsed) {
+            copies.close();
+            connection.later(() -> {
+                if (equals(awaited)) {
+                    awaited = null;
+                    connection.reader().addToLease(leaseBytes);
+                    finish(request, terms, parsed);
+                    connection.reader().advance();
+                } else {
+                    release(parsed.entriesBytes());
+                }
+            });
+        }
+
+        void release(long entriesBytes) {
+            copies.close();
+            memory().large().release(tenant, leaseBytes + entriesBytes);
+        }
     }
 
     private void finish(Request request, WriteTerms terms, Parsed parsed) {
@@ -106,13 +153,13 @@ final class BatchHandler {
         }
     }
 
-    private FairBudget largeRequests() {
-        return connection.loop().network().memory().large();
+    private RequestMemory memory() {
+        return connection.loop().network().memory();
     }
 
     private Parsed parse(byte[] json, Form form, Tenant tenant, long leaseBytes) {
         ServerContext server = connection.server();
-        BatchBuilder batch = new BatchBuilder(server.keys(), server.limits(), largeRequests(), tenant, leaseBytes);
+        BatchBuilder batch = new BatchBuilder(server.keys(), server.limits(), memory().large(), tenant, leaseBytes);
         Problem problem;
         try {
             WriteAnswer answer = form.parse(json, batch);

@@ -164,7 +164,16 @@ public final class RequestMemory {
         return messageBytes > allocator.sureBytes(Purpose.REQUEST) / 8 && allocator.isWanted(Purpose.REQUEST);
     }
 
-    Allocator allocator() {
+    /**
+     * Returns how much memory for work a request may wait for while it holds some. That much becomes free, also if the
+     * request grows to the capacity of the large ones, and idle connections keep what they may.
+     */
+    public long workBytesBeside(long heldBytes) {
+        long leftBytes = leaseBytesMax - Math.max(heldBytes, large.capacity());
+        return Math.max(0, Math.min(leftBytes / 2, leftBytes - allocator.sureBytes(Purpose.REQUEST) / 4));
+    }
+
+    public Allocator allocator() {
         return allocator;
     }
 
