@@ -5,7 +5,7 @@
 
   <groupId>dev.varve</groupId>
   <artifactId>varve-parent</artifactId>
-  <version>0.6.0</version>
+  <version>0.7.0-SNAPSHOT</version>
   <packaging>pom</packaging>
   <name>Varve</name>
   <description>A replicated, persistent, ordered key/value store whose log is the database.</description>
