@@ -123,7 +123,7 @@ class CollectionCommandsTest {
 
         load("{'key':'k','type':'set','items':['a'],'ttl':'1h'}", "--prefix", "p/");
         assertThat(out("export", "-", "--prefix", "p/", "--strip-prefix"))
-                .matches(".'key':'k','type':'set','part':0,'items':.'a'.,'ttl':'3\\d{6}ms'.\n");
+                .matches(".'key':'k','type':'set','part':0,'items':.'a'.,'expires':'\\d{4}-[-T0-9:.]+Z'.\n");
     }
 
     @Test

@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.Base64;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.JsonParser;
@@ -60,39 +61,42 @@ public final class EntryJson {
 
     /** Writes one entry as an object, with the time that its key has left. */
     public static void write(JsonGenerator generator, Entry entry) {
-        generator.writeStartObject();
-        writeBytes(generator, KEY, KEY64, entry.key());
-        writeBytes(generator, VALUE, VALUE64, entry.value());
-        writeTtl(generator, entry.ttl());
-        generator.writeEndObject();
+        writeListed(generator, entry);
     }
 
     /** Writes an entry, a collection or a part of one as an object. */
     public static void writeListed(JsonGenerator generator, Listed listed) {
-        if (listed instanceof Entry entry) {
-            write(generator, entry);
-            return;
-        }
         generator.writeStartObject();
-        writeBytes(generator, KEY, KEY64, listed.key());
-        if (listed instanceof CollectionInfo collection) {
-            generator.writeStringProperty(ItemsJson.TYPE, collection.type());
-            generator.writeNumberProperty(ItemsJson.SIZE, collection.size());
-            writeTtl(generator, collection.ttl());
-        } else {
-            writePart(generator, (CollectionPart) listed);
-        }
+        writeContents(generator, listed);
+        writeTtl(generator, listed.ttl());
         generator.writeEndObject();
+    }
+
+    /** Writes the members of {@link #writeListed} without the time to live, into an object that is open. */
+    public static void writeContents(JsonGenerator generator, Listed listed) {
+        writeBytes(generator, KEY, KEY64, listed.key());
+        switch (listed) {
+            case Entry entry -> writeBytes(generator, VALUE, VALUE64, entry.value());
+            case CollectionPart part -> writeItems(generator, part);
+            case CollectionInfo collection -> {
+                generator.writeStringProperty(ItemsJson.TYPE, collection.type());
+                generator.writeNumberProperty(ItemsJson.SIZE, collection.size());
+            }
+        }
     }
 
     /** Writes the members of a part that follow its key. */
     static void writePart(JsonGenerator generator, CollectionPart part) {
+        writeItems(generator, part);
+        writeTtl(generator, part.ttl());
+    }
+
+    private static void writeItems(JsonGenerator generator, CollectionPart part) {
         generator.writeStringProperty(ItemsJson.TYPE, part.type());
         generator.writeNumberProperty(ItemsJson.PART, part.part());
         generator.writeArrayPropertyStart(ItemsJson.ITEMS);
         part.items().forEach(item -> writeItem(generator, item));
         generator.writeEndArray();
-        writeTtl(generator, part.ttl());
     }
 
     /** Writes an item of a collection: one string, or an array of several. */
@@ -175,15 +179,29 @@ public final class EntryJson {
         return readListed(parser, false);
     }
 
+    /**
+     * Like {@link #readListed(JsonParser)}, for objects with further members.
+     *
+     * @param readsOther gets the name of each such member, with the parser at its value. Returns whether it has read it
+     */
+    public static Listed readListed(JsonParser parser, Predicate<String> readsOther) throws MalformedEntryException {
+        return readListed(parser, false, readsOther);
+    }
+
     /** @param keysOnly whether the value may be missing; it is then empty */
     static Listed readListed(JsonParser parser, boolean keysOnly) throws MalformedEntryException {
+        return readListed(parser, keysOnly, name -> false);
+    }
+
+    private static Listed readListed(JsonParser parser, boolean keysOnly, Predicate<String> readsOther)
+            throws MalformedEntryException {
         if (parser.currentToken() != JsonToken.START_OBJECT) {
             throw new MalformedEntryException("expected an object with \"key\" and \"value\"");
         }
         Members members = new Members();
         try {
             while (parser.nextToken() == JsonToken.PROPERTY_NAME) {
-                members.read(parser.currentName(), parser);
+                members.read(parser.currentName(), parser, readsOther);
             }
         } catch (ItemsJson.MalformedException e) {
             throw new MalformedEntryException(String.valueOf(e.getMessage()));
@@ -201,17 +219,21 @@ public final class EntryJson {
         private @Nullable Long part;
         private @Nullable List<List<byte[]>> items;
 
-        void read(String name, JsonParser parser) throws MalformedEntryException {
+        void read(String name, JsonParser parser, Predicate<String> readsOther) throws MalformedEntryException {
             parser.nextToken();
             switch (name) {
                 case KEY, KEY64 -> key = once(name, key, string(name, parser));
                 case VALUE, VALUE64 -> value = once(name, value, string(name, parser));
-                case TTL -> ttl = ttl(parser);
+                case TTL -> ttl = once(name, ttl, ttl(parser));
                 case ItemsJson.TYPE -> type = once(name, type, ItemsJson.type(parser));
                 case ItemsJson.SIZE -> size = once(name, size, ItemsJson.count(parser, name));
                 case ItemsJson.PART -> part = once(name, part, ItemsJson.count(parser, name));
                 case ItemsJson.ITEMS -> items = once(name, items, ItemsJson.items(parser));
-                default -> throw new MalformedEntryException("unknown property \"" + name + "\"");
+                default -> {
+                    if (!readsOther.test(name)) {
+                        throw new MalformedEntryException("unknown property \"" + name + "\"");
+                    }
+                }
             }
         }
 

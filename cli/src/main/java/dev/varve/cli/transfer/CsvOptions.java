@@ -13,7 +13,7 @@ final class CsvOptions {
             names = "--columns",
             paramLabel = "KEY,VALUE[,TTL]",
             description = "CSV: the columns to import, by their names in the header or by their numbers, from 1."
-                    + " Default: those named key, value and ttl, or else the only two.")
+                    + " Default: those named key, value, and ttl or expires, or else the only two.")
     private @Nullable String columns;
 
     @Option(

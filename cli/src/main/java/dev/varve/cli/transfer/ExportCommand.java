@@ -54,7 +54,7 @@ import picocli.CommandLine.Parameters;
                     + " reported, and the exit code is 1. NDJSON and CSV take every key.",
             "Of the files, only NDJSON keeps hashes, sets, lists, sorted sets and streams. The other formats skip and"
                     + " report them, and the exit code is 1.",
-            "NDJSON and CSV also keep the time until a key expires (\"ttl\"). A directory or zip file does not,"
+            "NDJSON and CSV also keep the time at which a key expires (\"expires\"). A directory or zip file does not,"
                     + " so such keys need --leave-out deadlines."
         })
 public final class ExportCommand implements Callable<Integer> {

@@ -54,7 +54,8 @@ import picocli.CommandLine.Option;
                     + " each other, or are in an array. In CSV, the columns have these names. The key of a file is"
                     + " its path.",
             "A hash, set, list, sorted set or stream has \"type\", \"part\" and \"items\", as 'export' writes it.",
-            "A key with a \"ttl\", such as \"30s\", expires after this time.",
+            "A key expires at the time in \"expires\", such as \"2030-01-31T12:00:00Z\", or after its \"ttl\", such as"
+                    + " \"30s\".",
             "To continue an interrupted import, repeat the command. A journal records what the server has"
                     + " acknowledged.",
             "Exit code 0 means that the target has everything, apart from what the options leave out."

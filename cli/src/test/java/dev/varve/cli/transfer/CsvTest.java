@@ -198,7 +198,7 @@ class CsvTest {
 
     @Test
     void numbersStayReadableAndOlderExportsKeepTheirMeaning() throws IOException {
-        String header = "key,value,ttl,key64,value64\n";
+        String header = "key,value,expires,key64,value64\n";
         String readable = header + "-5,+1.25,,,\na,'=1,,,\nb,\"x=1;y - 2\",,,\n";
         imported(readable);
         assertThat(shell.run("export", "-", "--format=csv", "--url", server.url()))
@@ -233,7 +233,7 @@ class CsvTest {
         Random random = new Random(7);
         List<Entry> entries = new ArrayList<>();
         for (String text : List.of("", " ", "a,b;c\td", "\"", "\"\"x\r\n", "\uFEFF", "sep=;", "\0", "key", "ü😀")) {
-            entries.add(new Entry(("k" + text).getBytes(UTF_8), text.getBytes(UTF_8), Duration.ofMillis(1500)));
+            entries.add(new Entry(("k" + text).getBytes(UTF_8), text.getBytes(UTF_8), Duration.ofDays(7)));
             entries.add(new Entry((text + "k").getBytes(UTF_8), text.getBytes(UTF_8), null));
         }
         entries.add(new Entry(new byte[] {' '}, new byte[0], null));
@@ -246,14 +246,19 @@ class CsvTest {
             assertThat(sink.write(entry)).isNull();
         }
         sink.finish();
-        assertThat(csv.toString(UTF_8)).startsWith("key,value,ttl,key64,value64\nk,,1500ms,,\n");
+        assertThat(csv.toString(UTF_8)).startsWith("key,value,expires,key64,value64\nk,,2");
         SourceText text = SourceText.stream("it", new ByteArrayInputStream(csv.toByteArray()));
         try (Source source = new dev.varve.transfer.csv.CsvSource(text, new byte[0], CsvHints.NONE)) {
             for (Entry entry : entries) {
                 Item item = Objects.requireNonNull(source.next());
                 assertThat(item.key()).isEqualTo(entry.key());
                 assertThat(item.value().read()).isEqualTo(entry.value());
-                assertThat(item.ttl()).isEqualTo(entry.ttl());
+                Duration left = item.ttl();
+                assertThat(
+                                left == null
+                                        ? null
+                                        : Duration.ofDays(left.plusHours(12).toDays()))
+                        .isEqualTo(entry.ttl());
             }
             assertThat(source.next()).isNull();
         }
@@ -276,7 +281,7 @@ class CsvTest {
         server.entries.put(new byte[] {0, -1}, new byte[] {-2});
         Path file = directory.resolve("out.csv");
         assertThat(shell.run("export", file.toString(), "--url", server.url())).isEqualTo(ExitCode.OK);
-        assertThat(file).hasContent("key,value,ttl,key64,value64\n,,,AP8=,/g==\na,\"1,2\",,,\n");
+        assertThat(file).hasContent("key,value,expires,key64,value64\n,,,AP8=,/g==\na,\"1,2\",,,\n");
         assertThat(shell.run("export", "-", "--format=csv", "--url", server.url()))
                 .isEqualTo(ExitCode.OK);
         assertThat(shell.outBytes()).isEqualTo(Files.readAllBytes(file));

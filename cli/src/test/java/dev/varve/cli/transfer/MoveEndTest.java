@@ -427,7 +427,7 @@ class MoveEndTest extends FollowFixture {
         run(ExitCode.OK, "import", as("", redis), "--finish", "--prefix", "app:");
         shell.environment.put("VARVE_SECRET", app);
         run(ExitCode.OK, "export", file.toString(), "--prefix", "app:");
-        assertThat(Files.readString(file)).containsPattern("\"ttl\":\"[0-9]{7}ms\"");
+        assertThat(Files.readString(file)).containsPattern("\"expires\":\"2[01][0-9]{2}-");
     }
 
     @Test

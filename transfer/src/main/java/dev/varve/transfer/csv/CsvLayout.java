@@ -1,5 +1,6 @@
 package dev.varve.transfer.csv;
 
+import dev.varve.transfer.Expires;
 import dev.varve.transfer.InvalidOptionException;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.text.SourceText;
@@ -35,16 +36,20 @@ record CsvLayout(
     static final String KEY = "key";
     static final String VALUE = "value";
     static final String TTL = "ttl";
+    static final String EXPIRES = Expires.NAME;
     /** The same in base64; a row fills only one of the two. */
     static final String KEY64 = "key64";
 
     static final String VALUE64 = "value64";
 
-    /** Stands before base64 that begins with a plus sign, so that a spreadsheet does not take it for a formula. */
+    /** Stands before base64 or a year that begins with a plus sign, which a spreadsheet takes for a formula. */
     static final char TEXT_MARK = '\'';
 
     /** The header of an export. */
-    static final List<String> NAMES = List.of(KEY, VALUE, TTL, KEY64, VALUE64);
+    static final List<String> EXPORTED = List.of(KEY, VALUE, EXPIRES, KEY64, VALUE64);
+
+    /** The first three are also what {@code --columns} chooses. */
+    private static final List<String> NAMES = List.of(KEY, VALUE, TTL, EXPIRES, KEY64, VALUE64);
 
     private static final int SHOWN_CHARS_MAX = 20;
     private static final int SHOWN_CELLS_MAX = 8;
@@ -146,7 +151,10 @@ record CsvLayout(
                 throw new TransferException(
                         name + " has no column '" + column + "'. Its first line has: " + show(first) + ".");
             }
-            columns.put(NAMES.get(columns.size()), place);
+            String meaning = NAMES.get(columns.size());
+            boolean isDeadline =
+                    meaning.equals(TTL) && CsvSample.names(first).get(place).equals(EXPIRES);
+            columns.put(isDeadline ? EXPIRES : meaning, place);
         }
         return of(sample, areNumbers ? headerAt(name, sample, options) : 0, columns);
     }

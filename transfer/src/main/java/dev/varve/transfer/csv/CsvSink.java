@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.varve.client.Entry;
 import dev.varve.client.EntryJson;
+import dev.varve.transfer.Expires;
 import dev.varve.transfer.PartFile;
 import dev.varve.transfer.exporter.Sink;
 import java.io.IOException;
@@ -12,7 +13,7 @@ import java.util.Base64;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A table with the columns {@link CsvLayout#NAMES}. A key or value that text cannot hold, or that a spreadsheet would
+ * A table with the columns {@link CsvLayout#EXPORTED}. A key or value that text cannot hold, or that a spreadsheet would
  * compute, stands in base64 in a column of its own.
  */
 public final class CsvSink implements Sink {
@@ -25,7 +26,7 @@ public final class CsvSink implements Sink {
     private CsvSink(@Nullable PartFile file, OutputStream out) throws IOException {
         this.file = file;
         this.out = out;
-        out.write((String.join(",", CsvLayout.NAMES) + "\n").getBytes(UTF_8));
+        out.write((String.join(",", CsvLayout.EXPORTED) + "\n").getBytes(UTF_8));
     }
 
     public static CsvSink file(PartFile file) throws IOException {
@@ -38,13 +39,14 @@ public final class CsvSink implements Sink {
 
     @Override
     public @Nullable String write(Entry entry) throws IOException {
+        byte[] expires = entry.ttl() == null ? EMPTY : Expires.text(entry.ttl()).getBytes(UTF_8);
         boolean isKeyText = isText(entry.key());
         boolean isValueText = isText(entry.value());
         writeCell(isKeyText ? entry.key() : EMPTY);
         out.write(',');
         writeCell(isValueText ? entry.value() : EMPTY);
         out.write(',');
-        out.write((entry.ttl() == null ? "" : entry.ttl().toMillis() + "ms").getBytes(UTF_8));
+        writeMarked(expires);
         out.write(',');
         writeBase64(isKeyText ? EMPTY : entry.key());
         out.write(',');
@@ -65,11 +67,14 @@ public final class CsvSink implements Sink {
     }
 
     private void writeBase64(byte[] bytes) throws IOException {
-        byte[] base64 = Base64.getEncoder().encode(bytes);
-        if (base64.length > 0 && base64[0] == '+') {
+        writeMarked(Base64.getEncoder().encode(bytes));
+    }
+
+    private void writeMarked(byte[] cell) throws IOException {
+        if (cell.length > 0 && cell[0] == '+') {
             out.write(CsvLayout.TEXT_MARK);
         }
-        out.write(base64);
+        out.write(cell);
     }
 
     private void writeCell(byte[] cell) throws IOException {

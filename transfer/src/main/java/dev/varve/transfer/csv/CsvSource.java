@@ -1,5 +1,6 @@
 package dev.varve.transfer.csv;
 
+import static dev.varve.transfer.csv.CsvLayout.EXPIRES;
 import static dev.varve.transfer.csv.CsvLayout.KEY;
 import static dev.varve.transfer.csv.CsvLayout.KEY64;
 import static dev.varve.transfer.csv.CsvLayout.TTL;
@@ -10,14 +11,18 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.varve.client.Keys;
 import dev.varve.protocol.ParameterText;
 import dev.varve.storage.StoreOptions;
+import dev.varve.transfer.Expires;
 import dev.varve.transfer.Prefix;
 import dev.varve.transfer.TransferException;
+import dev.varve.transfer.importer.FileDeadlines;
 import dev.varve.transfer.importer.Item;
 import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.text.SourceText;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
@@ -36,6 +41,7 @@ public final class CsvSource implements Source {
     private final CsvLayout layout;
     private final CsvReader reader;
     private final boolean areColumnsChosen;
+    private final FileDeadlines deadlines = new FileDeadlines();
     private long next;
     private long rowsWithBlanks;
     private long firstLineWithBlanks;
@@ -75,10 +81,12 @@ public final class CsvSource implements Source {
 
     @Override
     public List<String> findings() {
-        return rowsWithBlanks == 0
-                ? List.of()
-                : List.of("In " + rowsWithBlanks + " rows, the key or value begins or ends with a blank, first in line "
-                        + firstLineWithBlanks + ". These blanks were stored.");
+        List<String> findings = new ArrayList<>(deadlines.findings());
+        if (rowsWithBlanks > 0) {
+            findings.add("In " + rowsWithBlanks + " rows, the key or value begins or ends with a blank, first in line "
+                    + firstLineWithBlanks + ". These blanks were stored.");
+        }
+        return findings;
     }
 
     @Override
@@ -115,6 +123,7 @@ public final class CsvSource implements Source {
         CsvReader.Cell value64 = cell(row, VALUE64);
         requireOneOf(row, KEY, KEY64);
         requireOneOf(row, VALUE, VALUE64);
+        requireOneOf(row, TTL, EXPIRES);
         if ((key.hasBareBlank() || value.hasBareBlank()) && rowsWithBlanks++ == 0) {
             firstLineWithBlanks = row.line();
         }
@@ -126,25 +135,38 @@ public final class CsvSource implements Source {
             long bytes = value.isTooLong() ? value.length() : value64.length() / 4 * 3;
             return new Item(ordinal, Prefix.add(prefix, keyBytes), bytes, steps, (int) bytes, value::bytes);
         }
-        return Item.of(
+        Item item = Item.of(
                 ordinal,
                 Prefix.add(prefix, keyBytes),
                 value64.length() > 0 ? decode(VALUE64, value64) : value.bytes(),
                 ttl(cell(row, TTL)),
                 steps);
+        return deadlines.apply(item, expires(cell(row, EXPIRES)));
     }
 
-    private void requireOneOf(CsvReader.Row row, String text, String base64) {
-        if (cell(row, text).length() > 0 && cell(row, base64).length() > 0) {
-            throw new TransferException("Both " + text + " and " + base64 + " are filled. Empty one of them.");
+    private void requireOneOf(CsvReader.Row row, String one, String other) {
+        if (cell(row, one).length() > 0 && cell(row, other).length() > 0) {
+            throw new TransferException("Both " + one + " and " + other + " are filled. Empty one of them.");
+        }
+    }
+
+    private static byte[] withoutMark(CsvReader.Cell cell) {
+        byte[] bytes = cell.bytes();
+        return bytes.length > 0 && bytes[0] == CsvLayout.TEXT_MARK ? Arrays.copyOfRange(bytes, 1, bytes.length) : bytes;
+    }
+
+    private static @Nullable Instant expires(CsvReader.Cell cell) {
+        String text = new String(withoutMark(cell), UTF_8).strip();
+        try {
+            return text.isEmpty() ? null : Expires.parse(text);
+        } catch (IllegalArgumentException e) {
+            throw new TransferException(e.getMessage() + ".", e);
         }
     }
 
     private static byte[] decode(String column, CsvReader.Cell cell) {
-        byte[] bytes = cell.bytes();
-        boolean isMarked = bytes.length > 0 && bytes[0] == CsvLayout.TEXT_MARK;
         try {
-            return Base64.getDecoder().decode(isMarked ? Arrays.copyOfRange(bytes, 1, bytes.length) : bytes);
+            return Base64.getDecoder().decode(withoutMark(cell));
         } catch (IllegalArgumentException e) {
             throw new TransferException("The column " + column + " is not valid base64: " + e.getMessage() + ".", e);
         }

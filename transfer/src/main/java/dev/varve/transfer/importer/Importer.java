@@ -164,6 +164,11 @@ public final class Importer {
                 if (probeKey == null && checkStore(item.key())) {
                     probeKey = item.key();
                 }
+                if (item.hasExpired()) {
+                    journal.passOver(item);
+                    progress.step(item.steps());
+                    continue;
+                }
                 if (!journal.contains(item)) {
                     add(item);
                     continue;

@@ -81,6 +81,20 @@ public record Item(
         return new Item(ordinal, key, valueBytes, steps, checksum, ttl, value, part, now);
     }
 
+    /** Returns this item, which has no time to live, with a deadline. The checksum does not depend on {@code now}. */
+    public Item endingAt(Instant deadline, Instant now) {
+        Duration left = Duration.ofMillis(Math.max(0, deadline.toEpochMilli() - now.toEpochMilli()));
+        CollectionPart dated =
+                part == null ? null : new CollectionPart(key, part.type(), part.part(), part.items(), left);
+        int sum = checksum ^ Long.hashCode(deadline.toEpochMilli());
+        return new Item(ordinal, key, valueBytes, steps, sum, left, value, dated, now);
+    }
+
+    /** Whether the deadline had passed when the item was read. It keeps its ordinal, but is not sent. */
+    boolean hasExpired() {
+        return ttl != null && ttl.isZero();
+    }
+
     /** Whether this is a string that goes by a request of its own, as a stream. */
     boolean isLong() {
         return part == null && valueBytes > StringItem.WHOLE_BYTES_MAX;

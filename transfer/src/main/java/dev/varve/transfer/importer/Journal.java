@@ -235,6 +235,13 @@ public final class Journal implements AutoCloseable {
         return acknowledged.contains(ordinal);
     }
 
+    /** Takes the place of {@link #contains} for an item that needs no request, so that it leaves no gap. */
+    synchronized void passOver(Item item) throws IOException {
+        if (!contains(item)) {
+            acknowledge(List.of(item));
+        }
+    }
+
     /**
      * The source has no more items.
      *

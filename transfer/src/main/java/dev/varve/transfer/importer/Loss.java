@@ -11,7 +11,7 @@ public record Loss(Kind kind, String message) {
 
     /** The values of {@code --leave-out}. */
     public enum Kind {
-        /** The columns of a CSV file besides key, value and time to live. */
+        /** The columns of a CSV file besides key, value and deadline. */
         COLUMNS,
         /** The other databases of a Redis whose address names none. */
         DATABASES,

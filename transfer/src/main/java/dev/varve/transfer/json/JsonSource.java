@@ -6,14 +6,17 @@ import dev.varve.client.Entry;
 import dev.varve.client.EntryJson;
 import dev.varve.client.Keys;
 import dev.varve.client.Listed;
+import dev.varve.transfer.Expires;
 import dev.varve.transfer.Prefix;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
+import dev.varve.transfer.importer.FileDeadlines;
 import dev.varve.transfer.importer.Item;
 import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
 import dev.varve.transfer.text.SourceText;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -26,9 +29,9 @@ import tools.jackson.core.exc.JacksonIOException;
 import tools.jackson.core.exc.UnexpectedEndOfInputException;
 
 /**
- * Entries as JSON objects, {@code {"key":..,"value":..}}, maybe with {@code ttl}: one after another or in an array, on
- * one line or several, also compressed with gzip. An object may also be a part of a collection. Or the output of
- * etcdctl. The ordinal is the number of the object.
+ * Entries as JSON objects, {@code {"key":..,"value":..}}, maybe with {@code expires} or {@code ttl}: one after another
+ * or in an array, on one line or several. An object may also be a part of a collection. Or the output of etcdctl. The
+ * ordinal is the number of the object.
  */
 public final class JsonSource implements Source {
 
@@ -36,11 +39,15 @@ public final class JsonSource implements Source {
     private final JsonParser parser;
     private final byte[] prefix;
     private final StringPartsCheck strings = new StringPartsCheck();
+    private final FileDeadlines deadlines = new FileDeadlines();
     /** Null if these are entries of Varve. */
     private final @Nullable EtcdOutput etcd;
 
     private boolean inArray;
     private long next;
+
+    /** The deadline of the present object. */
+    private @Nullable Instant expires;
 
     /** The key and number of the last part of a collection. */
     private byte @Nullable [] partsKey;
@@ -89,7 +96,11 @@ public final class JsonSource implements Source {
                 strings.requireComplete();
                 return null;
             }
-            entry = EntryJson.readListed(parser);
+            expires = null;
+            entry = EntryJson.readListed(parser, this::readsExpires);
+            if (expires != null && entry.ttl() != null) {
+                throw new IllegalArgumentException("both \"ttl\" and \"expires\" are given");
+            }
             strings.add(entry);
         } catch (EntryJson.MalformedEntryException | IllegalArgumentException e) {
             throw malformed(line, e.getMessage(), e);
@@ -100,12 +111,23 @@ public final class JsonSource implements Source {
             TokenStreamLocation at = e instanceof UnexpectedEndOfInputException ? null : e.getLocation();
             throw malformed(at == null ? line : at.getLineNr(), Wording.json(e), e);
         }
-        return switch (entry) {
+        Item item = switch (entry) {
             case Entry string -> item(string);
             case CollectionPart part -> item(part, line);
             case CollectionInfo _ ->
                 throw malformed(line, "the collection has no \"items\". List it with items=true, or export it", null);
         };
+        return deadlines.apply(item, expires);
+    }
+
+    private boolean readsExpires(String name) {
+        if (!name.equals(Expires.NAME)) {
+            return false;
+        } else if (expires != null) {
+            throw new IllegalArgumentException("\"expires\" is given twice");
+        }
+        expires = Expires.parse(parser.getString());
+        return true;
     }
 
     private Item item(CollectionPart part, int line) {
@@ -137,7 +159,7 @@ public final class JsonSource implements Source {
             return List.of(loneParts + " later parts of collections did not follow a part of their key, such as "
                     + firstLonePart + ". They were added to what the server had.");
         }
-        return etcd == null ? List.of() : etcd.findings();
+        return etcd == null ? deadlines.findings() : etcd.findings();
     }
 
     @Override

@@ -3,11 +3,14 @@ package dev.varve.transfer.json;
 import dev.varve.client.CollectionPart;
 import dev.varve.client.Entry;
 import dev.varve.client.EntryJson;
+import dev.varve.client.Listed;
+import dev.varve.transfer.Expires;
 import dev.varve.transfer.PartFile;
 import dev.varve.transfer.exporter.Sink;
 import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.time.Duration;
 import java.util.Base64;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonGenerator;
@@ -20,6 +23,9 @@ public final class NdjsonSink implements Sink {
     private final JsonGenerator generator;
     /** Stays true when writing fails: nobody knows then how much of what was in buffers came through. */
     private boolean writing;
+
+    /** All parts of a key get the deadline of its first one. */
+    private @Nullable String partsExpire;
 
     private NdjsonSink(@Nullable PartFile file, OutputStream out) {
         this.file = file;
@@ -53,14 +59,7 @@ public final class NdjsonSink implements Sink {
 
     @Override
     public @Nullable String write(Entry entry) {
-        writing = true;
-        if (isShorterInBase64(entry.value())) {
-            writeBase64(entry);
-        } else {
-            EntryJson.write(generator, entry);
-        }
-        generator.writeRaw('\n');
-        writing = false;
+        writeLine(entry, expires(entry));
         return null;
     }
 
@@ -71,8 +70,27 @@ public final class NdjsonSink implements Sink {
 
     @Override
     public void write(CollectionPart part) {
+        partsExpire = part.part() == 0 ? expires(part) : partsExpire;
+        writeLine(part, partsExpire);
+    }
+
+    private static @Nullable String expires(Listed listed) {
+        Duration ttl = listed.ttl();
+        return ttl == null ? null : Expires.text(ttl);
+    }
+
+    private void writeLine(Listed listed, @Nullable String expires) {
         writing = true;
-        EntryJson.writeListed(generator, part);
+        generator.writeStartObject();
+        if (listed instanceof Entry entry && isShorterInBase64(entry.value())) {
+            writeBase64(entry);
+        } else {
+            EntryJson.writeContents(generator, listed);
+        }
+        if (expires != null) {
+            generator.writeStringProperty(Expires.NAME, expires);
+        }
+        generator.writeEndObject();
         generator.writeRaw('\n');
         writing = false;
     }
@@ -92,13 +110,10 @@ public final class NdjsonSink implements Sink {
 
     private void writeBase64(Entry entry) {
         String keyText = EntryJson.utf8(entry.key());
-        generator.writeStartObject();
         generator.writeStringProperty(
                 keyText == null ? "key64" : "key",
                 keyText == null ? Base64.getEncoder().encodeToString(entry.key()) : keyText);
         generator.writeBinaryProperty("value64", entry.value());
-        EntryJson.writeTtl(generator, entry.ttl());
-        generator.writeEndObject();
     }
 
     @Override

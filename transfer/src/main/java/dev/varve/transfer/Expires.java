@@ -1,0 +1,44 @@
+package dev.varve.transfer;
+
+import dev.varve.client.Keys;
+import dev.varve.protocol.ParameterText;
+import dev.varve.storage.io.Environment;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.format.DateTimeParseException;
+import java.time.temporal.ChronoUnit;
+
+/** The deadline of a key in a file: a point in time by RFC 3339. A time to live would start again at each import. */
+public final class Expires {
+
+    /** The name of the member in JSON, and of the column in CSV. */
+    public static final String NAME = "expires";
+
+    private Expires() {}
+
+    /** Returns the time on this machine, in whole milliseconds. */
+    public static Instant now() {
+        return Environment.system().wallClock().instant().truncatedTo(ChronoUnit.MILLIS);
+    }
+
+    /** Returns the deadline of a key that has this time left now. */
+    public static String text(Duration ttl) {
+        return now().plus(ttl).toString();
+    }
+
+    /** Returns the deadline, or throws an {@link IllegalArgumentException}, whose message has no full stop. */
+    public static Instant parse(String text) {
+        try {
+            Instant deadline = Instant.parse(text.replace(' ', 'T'));
+            if (deadline.getEpochSecond() >= 0
+                    && Duration.between(now(), deadline).compareTo(ParameterText.TIME_TO_LIVE_MAX) <= 0) {
+                return deadline;
+            }
+        } catch (DateTimeParseException e) {
+            // The message below says more than that of the parser.
+        }
+        throw new IllegalArgumentException(Keys.show(text.getBytes(StandardCharsets.UTF_8))
+                + " is not a deadline. Write a time since 1970 with its zone, such as 2030-01-31T12:00:00Z");
+    }
+}
