@@ -4,7 +4,7 @@ import { toBytes } from './lib/bytes.js';
 import { byId, h, render } from './lib/dom.js';
 import { dateTime, zone } from './lib/format.js';
 import { identify, logIn, loginForm, may, needs, user } from './lib/session.js';
-import { button, note } from './lib/ui.js';
+import { button, dismissDialogs, note } from './lib/ui.js';
 import { View, address, href } from './lib/view.js';
 
 /** @typedef {{show: (view: View) => unknown, right?: 'monitor' | 'admin'}} Page */
@@ -27,7 +27,7 @@ let known = false;
 function open({ login, reason, focus } = {}) {
   leave.abort();
   leave = new AbortController();
-  for (const box of document.querySelectorAll('dialog')) box.close();
+  dismissDialogs();
   const page = PAGES.find(({ name }) => name === address().page) ?? PAGES[0];
   const current = view = new View(page.name, leave.signal);
   const title = h('h1', { tabindex: -1 }, page.title);

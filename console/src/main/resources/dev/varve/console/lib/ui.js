@@ -66,8 +66,19 @@ export function toast(...text) {
   toastTimer = setTimeout(() => render(byId('toast')), 6000);
 }
 
+/** A dialog with a sent request, or with a result that must be read. Only its own button can close it. */
+const HELD = 'dialog[closedby=none]';
+
+addEventListener('beforeunload', (event) => document.querySelector(HELD) && event.preventDefault());
+
+/** Closes the dialogs that have sent nothing. */
+export function dismissDialogs() {
+  for (const box of document.querySelectorAll('dialog')) if (!box.matches(HELD)) box.close();
+}
+
 /**
- * Opens a modal form. It closes when `run` succeeds, unless `run` returns false, and shows the error if `run` throws.
+ * Opens a modal form. Nothing closes it while `run` is under way, because a sent request cannot be cancelled. An error
+ * of `run` appears in the dialog. A success closes it, and appears as a toast.
  * @param {object} options
  * @param {string} options.title
  * @param {Child} [options.body]
@@ -75,45 +86,81 @@ export function toast(...text) {
  * @param {string} [options.submit] the label of the main button; without it, the dialog has only "Close"
  * @param {string} [options.close] the label of the other button
  * @param {boolean} [options.danger]
- * @param {(action: Action) => unknown} [options.run]
+ * @param {boolean} [options.keep] for a result that is shown only once: Escape and Back do not close it
+ * @param {(action: Action) => unknown} [options.run] may return the text of the toast, or false to stay open
  * @returns {Promise<boolean>} whether `run` has succeeded
  */
-export function dialog({ title, body, action, submit, close = submit ? 'Cancel' : 'Close', danger, run }) {
+export function dialog({ title, body, action, submit, close = submit ? 'Cancel' : 'Close', danger, keep, run }) {
+  const fields = h('fieldset', 'stack', body);
   const shell = h('div', 'stack');
   const result = h('div', { class: 'stack', role: 'alert' });
   const main = h('button', danger ? 'primary danger' : 'primary', submit);
-  const refresh = () => {
+  const cancel = button(close, () => end(false));
+  const box = h('dialog', { 'aria-label': title },
+    h('form', { class: 'stack', onsubmit, oninput: refresh, onclick: refresh },
+      h('h2', null, title), fields, shell, result, h('div', 'row end', cancel, submit && main)));
+  /** @type {(succeeded: boolean) => void} */
+  let resolve;
+
+  function refresh() {
     try {
       render(shell, action && commands(action()));
     } catch { // The input is incomplete. Submitting shows why.
       render(shell);
     }
-  };
+  }
+
+  /** @param {boolean} waiting */
+  function wait(waiting) {
+    box.setAttribute('closedby', waiting || keep ? 'none' : 'closerequest');
+    fields.disabled = cancel.disabled = waiting;
+    main.ariaDisabled = waiting ? 'true' : null;
+    render(result, waiting && note('', 'Waiting for the server. The request is sent, and cannot be cancelled.'));
+  }
+
+  /** @param {boolean} succeeded */
+  function end(succeeded) {
+    box.close();
+    box.remove();
+    resolve(succeeded);
+  }
+
   /** @param {Event} event */
   async function onsubmit(event) {
     event.preventDefault();
     if (main.ariaDisabled) return;
-    main.ariaDisabled = 'true';
-    render(result);
+    const focused = /** @type {HTMLElement} */ (document.activeElement);
+    main.focus(); // A disabled field would lose the focus.
+    wait(true);
     try {
-      if (await run?.(/** @type {Action} */ (action?.())) !== false) box.close('done');
+      const outcome = await run?.(/** @type {Action} */ (action?.()));
+      if (outcome !== false) {
+        toast(typeof outcome === 'string' ? outcome : `${title}: done.`);
+        end(true);
+        return;
+      }
+      wait(false);
     } catch (error) {
-      if (box.open) render(result, problem(error));
-      else toast(problem(error).textContent);
+      // The change may have been made, so there is nothing left to cancel.
+      if (error instanceof ApiError && (error.status === 0 || error.status >= 500)) {
+        keep = true;
+        cancel.textContent = 'Close';
+      }
+      wait(false);
+      render(result, problem(error));
     }
-    main.ariaDisabled = null;
+    focused.focus();
+    result.scrollIntoView({ block: 'nearest' });
     refresh();
   }
-  const cancel = button(close, () => box.close());
-  const box = h('dialog', { 'aria-label': title },
-    h('form', { class: 'stack', onsubmit, oninput: refresh, onclick: refresh },
-      h('h2', null, title), body, shell, result, h('div', 'row end', cancel, submit && main)));
+
+  // Safari does not know `closedby`, and lets a page refuse only the first Escape.
+  box.oncancel = () => !box.matches(HELD);
+  box.onclose = () => (box.isConnected && box.matches(HELD) ? box.showModal() : end(false));
   document.body.append(box);
+  wait(false);
   refresh();
   box.showModal();
-  if (!box.querySelector('input, select, textarea')) (submit && !danger ? main : cancel).focus();
-  return new Promise((resolve) => box.addEventListener('close', () => {
-    box.remove();
-    resolve(box.returnValue === 'done');
-  }));
+  if (!keep && !box.querySelector('input, select, textarea')) (submit && !danger ? main : cancel).focus();
+  return new Promise((settle) => { resolve = settle; });
 }

@@ -42,8 +42,11 @@ export class View {
   /** The current address with changed parameters; null removes one. @param {Query} changes */
   href = (changes) => href(this.page, { ...address().query, ...changes });
 
-  /** @param {Query} changes @param {boolean} [replace] adds no step for the back button */
-  go = (changes, replace) => location[replace ? 'replace' : 'assign'](this.href(changes));
+  /**
+   * Changes parameters, unless the user has left the page.
+   * @param {Query} changes @param {boolean} [replace] adds no step for the back button
+   */
+  go = (changes, replace) => this.signal.aborted || location[replace ? 'replace' : 'assign'](this.href(changes));
 
   /** @param {string} path @param {Query} [query] */
   get = (path, query) => json({ path, query, signal: this.signal });

@@ -144,7 +144,11 @@ export function show(view) {
       action: () => change('compare', { timeout: '10m' }, ['verify', '--timeout', '10m']),
       run: ({ call }) => {
         drawCompared(empty('Comparing…'));
-        json(call).then(comparison, problem).then(drawCompared);
+        json(call).then(comparison, problem).then((content) => {
+          if (view.signal.aborted) dialog({ title: 'Comparison of the data', body: content });
+          else drawCompared(content);
+        });
+        return 'The comparison has begun.';
       },
     })), h('div', { class: 'stack', role: 'status' }, content)));
 

@@ -1,7 +1,7 @@
 // The page Keys: a tree beside the chosen key.
 import { deletePrefix } from './keys/delete.js';
 import { edit } from './keys/edit.js';
-import { button, h, href, link, may, needs, prefixes, region, render, some, toBytes } from './keys/frame.js';
+import { button, dialog, h, href, link, may, needs, prefixes, region, render, some, toBytes } from './keys/frame.js';
 import { keyInput, typed, untyped } from './keys/notation.js';
 import { databasePrefix, place } from './keys/place.js';
 import { STEP, tree } from './keys/tree.js';
@@ -17,7 +17,7 @@ export function show(view) {
       clearTimeout(typing);
       typing = setTimeout(() => {
         searched = typed(untyped(search.value));
-        if (!view.signal.aborted) view.go({ ...STEP, prefix: untyped(searched) }, true);
+        view.go({ ...STEP, prefix: untyped(searched) }, true);
       }, 200);
     },
   });
@@ -51,7 +51,8 @@ export function show(view) {
     async function remove() {
       const deleted = await deletePrefix(prefix);
       if (!deleted) return;
-      render(undo, deleted.undo);
+      if (deleted.undo && view.signal.aborted) dialog({ title: 'Prefix deleted', body: deleted.undo, keep: true });
+      else render(undo, deleted.undo);
       view.go({ ...STEP, prefix: folders.findLast((path) => path.length < prefix.length) }, true);
       changed();
     }

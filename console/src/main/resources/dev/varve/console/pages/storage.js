@@ -34,7 +34,7 @@ export function show(view) {
     title: 'Scrub the files', submit: 'Scrub',
     body: h('p', null, 'The node that serves this console verifies all its checksums in the background.'),
     action: () => ({ call: { method: 'POST', path: 'v1/admin/scrub' }, varve: ['scrub'] }),
-    run: ({ call }) => json(call).then(refresh),
+    run: ({ call }) => json(call).then(refresh).then(() => 'The scrub has begun.'),
   });
   const refresh = view.poll(async () => {
     /** @type {Damage} */

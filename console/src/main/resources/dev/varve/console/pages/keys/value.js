@@ -11,6 +11,7 @@ import {
 import { same } from './notation.js';
 import { DATABASE, nameOf, place } from './place.js';
 import { download, fileOf, read } from './read.js';
+import { STEP } from './tree.js';
 
 /** An image is shown whole, up to this size. */
 const IMAGE_BYTES = 8 << 20;
@@ -59,12 +60,15 @@ export function value(view, root, changed) {
       formatted('Value', start, cut, format)]];
   }
 
-  /** @param {Entry} entry @param {string} closed */
-  function details(entry, closed) {
+  const closing = () => ({ ...STEP, prefix: place(view).prefix, after: view.bytes('after') });
+
+  /** @param {Entry} entry */
+  function details(entry) {
     const { key, type, ttl } = entry;
     const database = DATABASE.exec(raw(key));
     const [name, item] = type ? TYPES[type] : ['string'];
-    const remove = async () => await deleteKey(key) && location.replace(closed);
+    const remove = async () => await deleteKey(key) && same(key, view.bytes('key') ?? NONE)
+      && view.go(closing(), true);
     return [facts([['Type', name], type ? ['Size', plural(entry.size ?? 0, item)] : ['Value', size(entry.bytes)],
       ['Time left', ttl ? duration(parseInt(ttl)) : 'no expiry'], database !== null && ['Redis database', database[1]],
       ['Revision', h('span', 'mono', entry.revision)]]),
@@ -84,8 +88,7 @@ export function value(view, root, changed) {
       if (error.status !== 404 && error.status !== 409) throw error; // Otherwise the collection has just vanished.
     });
     if (!same(key, view.bytes('key') ?? NONE)) return;
-    const closed = view.href({ prefix: place(view).prefix, key: null, items: null, as: null });
-    showChosen(root, raw(key), h('span', 'mono', key), closed,
-      found ? details(entry, closed) : allowed ? empty('There is no such key.') : needs('read', 'This key'));
+    showChosen(root, raw(key), h('span', 'mono', key), view.href(closing()),
+      found ? details(entry) : allowed ? empty('There is no such key.') : needs('read', 'This key'));
   }, 3000);
 }

@@ -6,7 +6,7 @@ import { h } from '../../lib/dom.js';
 import { plural, size } from '../../lib/format.js';
 import { may } from '../../lib/session.js';
 import { isCancellable, isLost, jobOf } from '../../lib/shards.js';
-import { dialog, field, note, toast } from '../../lib/ui.js';
+import { dialog, field, note } from '../../lib/ui.js';
 import { keyInput, typed, untyped } from '../keys/notation.js';
 import { purpose } from './jobs.js';
 /** @import { Job, Shard, ShardNode, Shards } from '../../lib/answers.js' */
@@ -73,8 +73,8 @@ export class Actions {
     /** @param {Action} action */
     const run = async ({ call }) => {
       const job = await json(call);
-      toast(done ?? `Job ${job.number} has begun.`);
       this.changed();
+      return done ?? `Job ${job.number} has begun.`;
     };
     return may('admin') && h('button', {
       key: `${label} ${subject}`, class: 'small', 'aria-label': `${label}: ${subject}`,

@@ -38,6 +38,7 @@ function rightFields() {
 /** @param {string} name @param {string} secret @param {string} warning names the shards that lack the secret */
 const showSecret = (name, secret, warning) => dialog({
   title: `New secret of ${name}`,
+  keep: true,
   body: [note('warn', 'Copy the secret now. It is never shown again.'), warning && note('warn', warning),
     h('div', 'command', h('pre', { 'data-secret': '' }, secret), copyButton(secret, 'Copy the secret'))],
 });
@@ -85,7 +86,12 @@ export async function addUser() {
         });
       }
       created = wanted;
-      ({ secret, warning = '' } = await json({ method: 'POST', path: `${call.path}/secrets` }));
+      ({ secret, warning = '' } = await json({ method: 'POST', path: `${call.path}/secrets` }).catch((error) => {
+        throw new ApiError(500, {
+          detail: `The user ${wanted} was added, but the request for its secret failed. ${error.message}`,
+          remedy: 'Press “Add user” again to get a secret.',
+        });
+      }));
     },
   });
   if (secret) await showSecret(created, secret, warning);
