@@ -4,6 +4,7 @@ import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import dev.varve.client.Entry;
 import dev.varve.client.EntryJson;
+import dev.varve.protocol.RespStatus;
 import dev.varve.testkit.network.FreePort;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -177,6 +178,11 @@ public final class FakeServer implements AutoCloseable {
                             refused ? problem(next) : next.getBytes(StandardCharsets.UTF_8));
                 }
             }
+            case "/v1/resp" ->
+                answer(
+                        exchange,
+                        200,
+                        new RespStatus(null, incarnation, 0L).toJson().getBytes(StandardCharsets.UTF_8));
             case "/v1/cluster" -> answer(exchange, 200, clusterPage.getBytes(StandardCharsets.UTF_8));
             case "/v1/cluster/digests" -> answer(exchange, 200, digestsPage.getBytes(StandardCharsets.UTF_8));
             case "/v1/cluster/compare",

@@ -1,5 +1,7 @@
 package dev.varve.cli.transfer;
 
+import static java.net.HttpURLConnection.HTTP_OK;
+
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
 import dev.varve.cli.ExitCode;
@@ -12,8 +14,11 @@ import dev.varve.cli.RangeOptions;
 import dev.varve.cli.Sizes;
 import dev.varve.cli.Usage;
 import dev.varve.client.Keys;
+import dev.varve.client.RangeQuery;
 import dev.varve.client.RefusedException;
 import dev.varve.client.VarveClient;
+import dev.varve.protocol.RespStatus;
+import dev.varve.protocol.Routes;
 import dev.varve.transfer.Meter;
 import dev.varve.transfer.Outage;
 import dev.varve.transfer.PartFile;
@@ -33,7 +38,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -48,6 +55,7 @@ import picocli.CommandLine.Parameters;
         name = "export",
         description = {
             "Writes entries to Redis, a JSON or CSV file, a directory or a zip file, in the order of their keys.",
+            "The exit code 0 means that the target has all of these entries, as they were at one moment.",
             "Redis gets all types and databases, with deadlines, consumer groups and functions.",
             "In a directory or zip file, the path of a file is its key. Keys that are not safe paths"
                     + " (absolute, with '..', not UTF-8 in a zip file, or 'app/db' beside 'app') are skipped and"
@@ -61,6 +69,9 @@ public final class ExportCommand implements Callable<Integer> {
 
     private static final String REDIS_IS_INCOMPLETE = "Redis has only a part of the keys, and some may be incomplete."
             + " Correct the cause, and run the same command again with --overwrite.";
+
+    /** How often a file is begun. The last attempt goes on to its end, and names the keys of a later moment. */
+    private static final int ATTEMPTS_MAX = 3;
 
     private final Console console;
 
@@ -147,18 +158,51 @@ public final class ExportCommand implements Callable<Integer> {
         }
         long started = console.ticker().nanos();
         Progress progress = Progress.start(console, "export", -1, " MiB", 1 << 20);
-        Exporter exporter;
+        Exporter exporter = null;
+        List<Loss> losses = new ArrayList<>();
         try (VarveClient client = connect();
                 progress) {
             UnfinishedMoves moves = requireNoMove(client, progress::say);
-            try (Sink sink = open()) {
-                exporter = copy(client, sink, progress, strip, moves);
+            for (int attempt = 1; exporter == null; attempt++) {
+                try (Sink sink = open()) {
+                    boolean mayBeginAgain = attempt < ATTEMPTS_MAX
+                            && writesPartFile()
+                            && !leaveOut.allowed().contains(Loss.Kind.WRITES);
+                    exporter = copy(client, sink, progress, strip, moves, mayBeginAgain);
+                }
+            }
+            losses.addAll(exporter.losses());
+            if (isWholeStore()) {
+                losses.addAll(librariesLeftOut(client));
             }
         }
         report(exporter, started);
-        return leaveOut.report(console, losses(exporter)) && exporter.refused() == 0 && !hasLateDeadlines
+        return leaveOut.report(console, losses) && exporter.refused() == 0 && !hasLateDeadlines
                 ? ExitCode.OK
                 : ExitCode.FAILED;
+    }
+
+    /** Standard output and a directory cannot take back what they have got. */
+    private boolean writesPartFile() {
+        return !target.equals("-") && !Files.isDirectory(Path.of(target));
+    }
+
+    private boolean isWholeStore() {
+        return (range.prefix() == null || range.prefix().isEmpty())
+                && range.after() == null
+                && start == null
+                && end == null;
+    }
+
+    private static List<Loss> librariesLeftOut(VarveClient client) {
+        VarveClient.Page page = client.page(Routes.RESP);
+        Long count = page.status() == HTTP_OK ? RespStatus.parse(page.text()).libraries() : null;
+        String found = count == null
+                ? "The server does not tell whether the store has functions."
+                : "The store has " + Wording.count(count, "library", "libraries") + " of functions.";
+        return count != null && count == 0
+                ? List.of()
+                : List.of(new Loss(Loss.Kind.FUNCTIONS, found + " Only a backup or an export to Redis keeps them."));
     }
 
     private int toRedis(byte[] strip) throws IOException {
@@ -178,10 +222,13 @@ public final class ExportCommand implements Callable<Integer> {
                     RedisSink opened = redis.open(address, connection, prefix, overwrite, progress);
                     Interruption _ = new Interruption(() -> progress.say(REDIS_IS_INCOMPLETE))) {
                 sink = opened;
-                exporter = copy(client, sink, progress.bytesBehind(), strip, moves);
+                exporter = Objects.requireNonNull(copy(client, sink, progress.bytesBehind(), strip, moves, false));
             }
             report(exporter, started);
-            return redis.report(console, sink, leaveOut) && !hasLateDeadlines ? ExitCode.OK : ExitCode.FAILED;
+            boolean isOneMoment = leaveOut.report(console, exporter.losses());
+            return redis.report(console, sink, leaveOut) && isOneMoment && !hasLateDeadlines
+                    ? ExitCode.OK
+                    : ExitCode.FAILED;
         }
     }
 
@@ -209,7 +256,9 @@ public final class ExportCommand implements Callable<Integer> {
         hasLateDeadlines = true;
     }
 
-    private Exporter copy(VarveClient client, Sink sink, Meter bytes, byte[] strip, UnfinishedMoves moves)
+    /** Returns null if the sink is unfinished, and the export must begin again. */
+    private @Nullable Exporter copy(
+            VarveClient client, Sink sink, Meter bytes, byte[] strip, UnfinishedMoves moves, boolean mayBeginAgain)
             throws IOException {
         Outage outage = new Outage(wait, console.ticker(), bytes::say);
         Exporter exporter = new Exporter(client, outage, bytes, strip, stale, listed -> {
@@ -223,14 +272,20 @@ public final class ExportCommand implements Callable<Integer> {
             return !Move.isMark(listed.key());
         });
         try {
-            exporter.run(range.query(keys, start, end), sink);
+            RangeQuery query = range.query(keys, start, end);
+            if (!mayBeginAgain) {
+                exporter.run(query, sink);
+            } else if (!exporter.runAtOneMoment(query, sink)) {
+                bytes.say("The store has changed meanwhile, so the export begins again.");
+                return null;
+            }
             sink.finish();
             return exporter;
         } catch (IOException | RuntimeException e) {
             if (e instanceof RefusedException refused && refused.status() == 403) {
                 bytes.say("Export only keys that the user may read, with --prefix.");
             } else if (sink instanceof RedisSink) {
-                bytes.say(exporter.snapshots() == 0 ? "Nothing was exported." : REDIS_IS_INCOMPLETE);
+                bytes.say(exporter.hasBegun() ? REDIS_IS_INCOMPLETE : "Nothing was exported.");
             } else if (sink.keepsParts()) {
                 bytes.say(howToGoOn(exporter));
             } else {
@@ -302,22 +357,11 @@ public final class ExportCommand implements Callable<Integer> {
     }
 
     private void report(Exporter exporter, long startedNanos) {
-        console.say("Exported %s, %s, in %.1f s%s%s"
+        console.say("Exported %s, %s, in %.1f s%s"
                 .formatted(
                         Wording.entries(exporter.written()),
                         Sizes.show(exporter.writtenBytes()),
                         (console.ticker().nanos() - startedNanos) / 1e9,
-                        exporter.refused() == 0 ? "" : ", " + exporter.refused() + " skipped",
-                        exporter.snapshots() == 1
-                                ? ""
-                                : ", from " + exporter.snapshots()
-                                        + " snapshots of the store, because the server was away"));
-    }
-
-    private static List<Loss> losses(Exporter exporter) {
-        String message = exporter.withoutTtl()
-                + " of these keys expire. Only NDJSON and CSV keep the expiry, so these keys will not"
-                + " expire after an import.";
-        return exporter.withoutTtl() == 0 ? List.of() : List.of(new Loss(Loss.Kind.DEADLINES, message));
+                        exporter.refused() == 0 ? "" : ", " + exporter.refused() + " skipped"));
     }
 }

@@ -202,7 +202,6 @@ class LongStringsTest extends FollowFixture {
                     client, new Outage(TIMEOUT, System::nanoTime, _ -> {}), breaking, new byte[0], false, _ -> true);
             exporter.run(RangeQuery.prefix(new byte[0]), sink);
             sink.finish();
-            assertThat(exporter.snapshots()).isEqualTo(2);
             assertThat(exporter.written()).isEqualTo(4);
         }
         run(ExitCode.OK, "import", file(name), "--prefix", "copy/");

@@ -241,7 +241,7 @@ class TransferTest {
         Path out = directory.resolve("out");
         assertThat(varve("export", out + "/")).as(shell.err()).isEqualTo(ExitCode.OK);
         restarter.join();
-        assertThat(shell.err()).contains("Retrying", "answers again", "from 2 snapshots");
+        assertThat(shell.err()).contains("Retrying", "answers again");
         assertThat(read(out)).isEqualTo(shown(files));
     }
 

@@ -10,6 +10,7 @@ import java.net.Socket;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.function.Executable;
 
 /** A proxy before a local port. It holds back the first request with a certain text, and runs an action meanwhile. */
@@ -26,6 +27,8 @@ final class Tripwire implements AutoCloseable {
     private final int target;
     private final String text;
     private final Executable action;
+    private final AtomicInteger cutsLeft = new AtomicInteger();
+    private volatile long answerBytesMax = Long.MAX_VALUE;
     private volatile boolean repeats;
 
     Tripwire(int target, String text, Executable action) throws IOException {
@@ -33,6 +36,15 @@ final class Tripwire implements AutoCloseable {
         this.text = text;
         this.action = action;
         Thread.startVirtualThread(this::accept);
+    }
+
+    /** Returns a proxy that holds back no request. It runs the action, and then cuts an answer, a number of times. */
+    static Tripwire cuttingAnswers(int target, long afterBytes, int times, Executable action) throws IOException {
+        Tripwire wire = new Tripwire(target, "", action);
+        wire.isTripped.set(true);
+        wire.answerBytesMax = afterBytes;
+        wire.cutsLeft.set(times);
+        return wire;
     }
 
     /** Runs the action before each such request. */
@@ -88,9 +100,19 @@ final class Tripwire implements AutoCloseable {
         }
     }
 
-    private static void answer(Socket server, Socket client) {
+    private void answer(Socket server, Socket client) {
         try (client) {
-            server.getInputStream().transferTo(client.getOutputStream());
+            InputStream answers = server.getInputStream();
+            byte[] buffer = new byte[16 << 10];
+            long passed = 0;
+            for (int length = answers.read(buffer); length >= 0; length = answers.read(buffer)) {
+                passed += length;
+                if (passed > answerBytesMax && cutsLeft.getAndUpdate(left -> Math.max(0, left - 1)) > 0) {
+                    trip();
+                    return;
+                }
+                client.getOutputStream().write(buffer, 0, length);
+            }
         } catch (IOException broken) {
             // The client sees its connection close.
         }

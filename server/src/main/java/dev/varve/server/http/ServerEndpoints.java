@@ -94,7 +94,9 @@ final class ServerEndpoints {
     private static void resp(HttpConnection connection, Request request, byte[] body) {
         ServerContext server = connection.server();
         RespStatus status = new RespStatus(
-                server.respAddress(), Long.toHexString(server.keys().incarnation()));
+                server.respAddress(),
+                Long.toHexString(server.keys().incarnation()),
+                server.admin().libraries().count());
         connection.json(request, AnswerWriter.utf8(status.toJson()));
     }
 

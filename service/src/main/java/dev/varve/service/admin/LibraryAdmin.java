@@ -35,6 +35,12 @@ public final class LibraryAdmin {
         return served.users().known().libraries();
     }
 
+    /** Returns the number of {@linkplain #known known} libraries, or null if they cannot be read. */
+    public @Nullable Long count() {
+        Libraries libraries = known();
+        return libraries.trouble() == null ? Long.valueOf(libraries.all().size()) : null;
+    }
+
     /** Waits until {@link #known} is as new as the terms demand. */
     public void awaitCurrent(ReadTerms terms, Consumer<@Nullable ServiceException> callback) {
         try {

@@ -16,13 +16,18 @@ import dev.varve.transfer.Parts;
 import dev.varve.transfer.Prefix;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
+import dev.varve.transfer.importer.Loss;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Reads a range and hands its entries to a sink; reads on behind the last one when the server was away. One thread. */
+/**
+ * Reads a range and hands its entries to a sink. After an outage it can read on behind the last key. That is the same
+ * moment only if the store still has the same revision. For one thread.
+ */
 public final class Exporter {
 
     private static final int REFUSALS_SHOWN_MAX = 20;
@@ -41,8 +46,12 @@ public final class Exporter {
     private long writtenBytes;
     private long refused;
     private long withoutTtl;
-    private int snapshots;
     private byte @Nullable [] lastKey;
+
+    /** The revision of the entries that the sink has; null while it has none. */
+    private @Nullable String revision;
+
+    private @Nullable Loss laterMoment;
 
     /** Whether the present request has brought a whole key. */
     private boolean answered;
@@ -68,13 +77,29 @@ public final class Exporter {
         this.stale = stale;
     }
 
-    /** Writes the whole range. */
+    /** Writes the whole range, also if the store changes during an outage. {@link #losses} then says so. */
     public void run(RangeQuery range, Sink sink) throws IOException {
+        run(range, sink, true);
+    }
+
+    /** Writes the whole range, or stops and returns false if the rest would show a later moment. */
+    public boolean runAtOneMoment(RangeQuery range, Sink sink) throws IOException {
+        return run(range, sink, false);
+    }
+
+    private boolean run(RangeQuery range, Sink sink, boolean mixesMoments) throws IOException {
         RangeQuery rest = range;
         while (true) {
-            try {
-                copy(rest, sink);
-                return;
+            try (RangeReader reader = stale ? client.staleEntriesWithItems(rest) : client.entriesWithItems(rest)) {
+                if (revision != null && !revision.equals(reader.revision())) {
+                    if (!mixesMoments) {
+                        outage.answered();
+                        return false;
+                    }
+                    noteLaterMoment();
+                }
+                copy(reader, sink);
+                return true;
             } catch (VarveException e) {
                 answered = false;
                 outage.pauseOrThrow(e);
@@ -83,22 +108,30 @@ public final class Exporter {
         }
     }
 
-    private void copy(RangeQuery range, Sink sink) throws IOException {
-        try (RangeReader reader = stale ? client.staleEntriesWithItems(range) : client.entriesWithItems(range)) {
-            Listed listed = reader.nextListed();
-            snapshots++;
-            byte[] broken = begun;
-            if (broken != null && !(listed instanceof CollectionPart && Arrays.equals(listed.key(), broken))) {
-                // The collection is gone. An empty first part makes an import drop what was written of it.
-                sink.write(new CollectionPart(name(broken), "set", 0, List.of(), null));
-                begun = null;
-            }
-            for (; listed != null; listed = reader.nextListed()) {
-                write(listed, reader, sink);
-            }
-            endCollection();
-            outage.answered();
+    private void noteLaterMoment() {
+        // Before the first whole key, the later moment replaces all that the sink has.
+        if (laterMoment == null && lastKey != null) {
+            laterMoment = new Loss(
+                    Loss.Kind.WRITES,
+                    "The export does not show one moment: the answer of the server broke off, and the keys after "
+                            + Keys.show(lastKey) + " are from a later one. The others lack the writes in between.");
         }
+    }
+
+    private void copy(RangeReader reader, Sink sink) throws IOException {
+        Listed listed = reader.nextListed();
+        revision = reader.revision();
+        byte[] broken = begun;
+        if (broken != null && !(listed instanceof CollectionPart && Arrays.equals(listed.key(), broken))) {
+            // The collection is gone. An empty first part makes an import drop what was written of it.
+            sink.write(new CollectionPart(name(broken), "set", 0, List.of(), null));
+            begun = null;
+        }
+        for (; listed != null; listed = reader.nextListed()) {
+            write(listed, reader, sink);
+        }
+        endCollection();
+        outage.answered();
     }
 
     private void write(Listed listed, RangeReader reader, Sink sink) throws IOException {
@@ -213,14 +246,24 @@ public final class Exporter {
         return refused;
     }
 
-    /** Entries written whose keys end, which the sink does not keep. */
-    public long withoutTtl() {
-        return withoutTtl;
+    /** Whether the sink may have got something. */
+    public boolean hasBegun() {
+        return revision != null;
     }
 
-    /** From how many snapshots of the store the entries come: more than one if the server was away. */
-    public int snapshots() {
-        return snapshots;
+    /** Returns what the sink lacks, besides the keys that it has refused. */
+    public List<Loss> losses() {
+        List<Loss> losses = new ArrayList<>();
+        if (withoutTtl > 0) {
+            losses.add(new Loss(
+                    Loss.Kind.DEADLINES,
+                    withoutTtl + " of these keys expire. Only NDJSON and CSV keep the expiry, so these keys will not"
+                            + " expire after an import."));
+        }
+        if (laterMoment != null) {
+            losses.add(laterMoment);
+        }
+        return losses;
     }
 
     /** The last key that was dealt with; null before the first. */

@@ -28,10 +28,14 @@ final class PassedOver {
 
     /** Whether macOS has made the file for itself, which is counted then. */
     boolean isOfMac(byte[] key) {
-        String name = new String(key, StandardCharsets.ISO_8859_1);
-        boolean is = name.startsWith(MAC_FOLDER) || name.equals(MAC_FILE) || name.endsWith("/" + MAC_FILE);
+        boolean is = isNameOfMac(key);
         ofMac += is ? 1 : 0;
         return is;
+    }
+
+    static boolean isNameOfMac(byte[] key) {
+        String name = new String(key, StandardCharsets.ISO_8859_1);
+        return name.startsWith(MAC_FOLDER) || name.equals(MAC_FILE) || name.endsWith("/" + MAC_FILE);
     }
 
     /** The files of macOS hold no data of the user, so a remark is enough. */

@@ -52,6 +52,9 @@ public final class PathKeys {
         if (key.length > PATH_BYTES_MAX) {
             return "it is longer than " + PATH_BYTES_MAX + " bytes";
         }
+        if (PassedOver.isNameOfMac(key)) {
+            return "import would take it for a file that macOS adds, and skip it";
+        }
         int start = 0;
         for (int i = 0; i <= key.length; i++) {
             if (i == key.length || key[i] == '/') {

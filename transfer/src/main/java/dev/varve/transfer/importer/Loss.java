@@ -33,7 +33,7 @@ public record Loss(Kind kind, String message) {
         REPLICAS,
         /** The effects on streams that Redis does not replicate exactly, such as those of a trim with {@code ACKED}. */
         TRIMMED,
-        /** The writes that Redis takes during an import, or at the end of a move. */
+        /** The writes that the source takes during an import or an interrupted export, or at the end of a move. */
         WRITES;
 
         @Override
