@@ -18,6 +18,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class AsyncVarveClient {
 
+    static final String THREAD_NAME = "varve-client";
+
     private final VarveClient client;
     private final Transport transport;
 
@@ -197,7 +199,7 @@ public final class AsyncVarveClient {
     @SuppressWarnings("FutureReturnValueIgnored") // The callback cannot fail.
     private static <T extends @Nullable Object> CompletableFuture<T> start(Supplier<T> call, Consumer<T> unwanted) {
         CompletableFuture<T> result = new CompletableFuture<>();
-        Thread thread = Thread.ofVirtual().name("varve-client").unstarted(() -> {
+        Thread thread = Thread.ofVirtual().name(THREAD_NAME).unstarted(() -> {
             try {
                 T value = call.get();
                 if (!result.complete(value)) {

@@ -12,8 +12,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A response body that fails if the server pauses for too long. The timeout of the JDK's HTTP client covers only the
- * response header.
+ * A response body that fails if the server pauses for too long. {@link Sender} limits the wait for the header.
  *
  * <p>The timeout counts only while the reader waits for bytes. So a slow reader of a long range does not time out, and
  * a body may take any total time as long as data keeps arriving.

@@ -37,7 +37,9 @@ public final class LineReader implements AutoCloseable {
                 line.write(b);
             }
         } catch (IOException e) {
-            throw new InterruptedAnswerException("The answer broke off: " + e.getMessage(), e);
+            throw Thread.currentThread().isInterrupted()
+                    ? new CallInterruptedException("The answer broke off", e)
+                    : new InterruptedAnswerException("The answer broke off: " + e.getMessage(), e);
         }
         return line.toString(StandardCharsets.UTF_8);
     }

@@ -2,7 +2,6 @@ package dev.varve.client;
 
 import java.io.IOException;
 import java.net.URI;
-import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandler;
@@ -31,7 +30,7 @@ final class Probes {
 
     private static final Duration QUIET_MAX = Duration.ofSeconds(2);
 
-    private final HttpClient http;
+    private final Sender sender;
     private final Waiter waiter;
 
     /** How long a response may be late before each probe. */
@@ -42,11 +41,11 @@ final class Probes {
 
     private final Map<URI, CompletableFuture<Boolean>> running = new ConcurrentHashMap<>();
 
-    Probes(HttpClient http, ClientOptions options, int servers, Waiter waiter) {
+    Probes(Sender sender, ClientOptions options, int servers, Waiter waiter) {
         BinaryOperator<Duration> min = BinaryOperator.minBy(Comparator.naturalOrder());
         // Even if all servers but one hang, a part of the timeout is left for that one.
         Duration part = options.requestTimeout().dividedBy(2L * servers).plusMillis(1);
-        this.http = http;
+        this.sender = sender;
         this.waiter = waiter;
         this.quiet = min.apply(part, QUIET_MAX);
         this.timeout = min.apply(part, options.connectTimeout());
@@ -71,23 +70,14 @@ final class Probes {
     }
 
     /**
-     * Sends a request, and waits for the response as long as a health page of its server is up.
+     * Waits for a response as long as a health page of its server is up. Otherwise aborts the request.
      *
      * @param page null to send no probes
      * @param timedOut tells when to give up a request that has no timeout of its own
      * @throws HangException if the page is not up
      */
-    <T> HttpResponse<T> send(HttpRequest request, BodyHandler<T> handler, @Nullable URI page, BooleanSupplier timedOut)
+    <T> HttpResponse<T> await(CompletableFuture<HttpResponse<T>> response, @Nullable URI page, BooleanSupplier timedOut)
             throws IOException, InterruptedException {
-        // Not sendAsync: its futures complete in the common pool, which the program may keep busy.
-        CompletableFuture<HttpResponse<T>> response = new CompletableFuture<>();
-        Thread sender = Thread.ofVirtual().name("varve-request").start(() -> {
-            try {
-                response.complete(waiter.send(http, request, handler));
-            } catch (Throwable e) {
-                response.completeExceptionally(e);
-            }
-        });
         try {
             while (true) {
                 try {
@@ -108,38 +98,24 @@ final class Probes {
         } catch (ExecutionException e) {
             throw e.getCause() instanceof IOException known ? known : new IOException(e.getCause());
         } finally {
-            if (!response.isDone()) {
-                sender.interrupt(); // Closes the connection.
-            }
+            response.cancel(true);
         }
     }
 
+    @SuppressWarnings("FutureReturnValueIgnored") // The callback cannot fail.
     private CompletableFuture<Boolean> probe(URI page) {
+        HttpRequest request = HttpRequest.newBuilder(page).build();
         CompletableFuture<Boolean> up = new CompletableFuture<>();
         CompletableFuture<Boolean> shared = running.putIfAbsent(page, up);
         if (shared != null) {
             return shared;
         }
-        Thread.ofVirtual().name("varve-probe").start(() -> {
-            boolean answered = false;
-            try {
-                answered = fetch(page);
-            } finally {
-                running.remove(page);
-                up.complete(answered);
-            }
+        BodyHandler<Void> handler =
+                head -> new BodyTimeout<>(BodyHandlers.discarding().apply(head), timeout, waiter);
+        sender.start(request, handler, timeout).whenComplete((response, failure) -> {
+            running.remove(page);
+            up.complete(failure == null && response.statusCode() < 500);
         });
         return up;
-    }
-
-    private boolean fetch(URI page) {
-        try {
-            HttpRequest request = HttpRequest.newBuilder(page).timeout(timeout).build();
-            BodyHandler<Void> handler =
-                    head -> new BodyTimeout<>(BodyHandlers.discarding().apply(head), timeout, waiter);
-            return waiter.send(http, request, handler).statusCode() < 500;
-        } catch (IOException | InterruptedException e) {
-            return false;
-        }
     }
 }

@@ -46,7 +46,12 @@ public final class RangeReader implements AutoCloseable {
         this.keysOnly = keysOnly;
         this.body = body;
         this.revision = revision;
-        this.parser = EntryJson.FACTORY.createParser(ObjectReadContext.empty(), body);
+        try {
+            this.parser = EntryJson.FACTORY.createParser(ObjectReadContext.empty(), body); // Reads the first bytes.
+        } catch (JacksonException e) {
+            close();
+            throw interrupted(e);
+        }
     }
 
     /**
@@ -168,6 +173,9 @@ public final class RangeReader implements AutoCloseable {
 
     private InterruptedAnswerException interrupted(@Nullable Exception cause) {
         String where = lastKey == null ? "before the first entry" : "after the key " + Keys.show(lastKey);
+        if (cause != null && Thread.currentThread().isInterrupted()) {
+            return new CallInterruptedException("The range broke off " + where, cause);
+        }
         String why = cause == null
                 ? "it is not a complete list of entries"
                 : cause instanceof JacksonException json ? json.getOriginalMessage() : cause.getMessage();

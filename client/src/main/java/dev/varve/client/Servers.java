@@ -5,7 +5,6 @@ import dev.varve.protocol.Routes;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URI;
-import java.net.http.HttpClient;
 import java.net.http.HttpConnectTimeoutException;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -38,7 +37,7 @@ final class Servers implements AutoCloseable {
      */
     private static final long ASK_FIRST_BYTES = 1 << 20;
 
-    private final HttpClient http;
+    private final Sender sender;
     private final List<URI> urls;
     private final ClientOptions options;
     private final Waiter waiter;
@@ -58,15 +57,8 @@ final class Servers implements AutoCloseable {
         this.options = options;
         this.waiter = waiter;
         this.secret = options.secret();
-        HttpClient.Builder builder = HttpClient.newBuilder()
-                .version(HttpClient.Version.HTTP_1_1)
-                .followRedirects(HttpClient.Redirect.NEVER)
-                .connectTimeout(options.connectTimeout());
-        if (options.tls() != null) {
-            builder.sslContext(options.tls());
-        }
-        this.http = builder.build();
-        this.probes = new Probes(http, options, urls.size(), waiter);
+        this.sender = new Sender(options, waiter);
+        this.probes = new Probes(sender, options, urls.size(), waiter);
     }
 
     /**
@@ -111,6 +103,7 @@ final class Servers implements AutoCloseable {
      * @throws UnreachableException if no server can be reached
      * @throws OutcomeUnknownException if the response to a change was lost
      * @throws InterruptedAnswerException if any other response was lost, or an upload broke off
+     * @throws CallInterruptedException if the thread is interrupted, and nothing can have been changed
      * @throws java.io.UncheckedIOException if the source of an upload cannot be read
      */
     <T> Response<T> send(Call call, BodyHandler<T> handler, int first, boolean impatient) {
@@ -137,7 +130,11 @@ final class Servers implements AutoCloseable {
         for (int i = 0; i < urls.size(); i++) {
             int server = (first + i) % urls.size();
             Upload upload = call.content() == null ? null : new Upload(call.content(), waiter);
+            boolean started = false;
             try {
+                if (Thread.interrupted()) {
+                    throw new InterruptedException();
+                }
                 URI base = HostNames.reachable(urls.get(server));
                 // This request cannot go to the next server once it is sent, so the server must be known to answer.
                 if (!call.isRepeatable() && i < urls.size() - 1 && !probes.isUp(healthPage(base, call))) {
@@ -145,13 +142,12 @@ final class Servers implements AutoCloseable {
                     continue;
                 }
                 HttpRequest request = request(base, call, upload, sent);
-                HttpResponse<T> response = impatient || upload != null
-                        ? probes.send(
-                                request,
-                                timed,
-                                impatient ? healthPage(base, call) : null,
-                                () -> upload != null && upload.isStalled(patience))
-                        : waiter.send(http, request, timed);
+                started = true;
+                // An upload may take any time while it makes progress.
+                HttpResponse<T> response = probes.await(
+                        sender.start(request, timed, upload == null ? sender.headerTimeout() : null),
+                        impatient ? healthPage(base, call) : null,
+                        () -> upload != null && upload.isStalled(patience));
                 preferred = server;
                 reached = true;
                 return new Response<>(server, response);
@@ -183,7 +179,9 @@ final class Servers implements AutoCloseable {
                 throw lost(call, upload, "the connection broke", e);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
-                throw lost(call, upload, "interrupted", e);
+                throw started && call.write() && (upload == null || upload.abort())
+                        ? OutcomeUnknownException.interrupted(call, e)
+                        : new CallInterruptedException(call.toString(), e);
             } finally {
                 if (upload != null) {
                     upload.closeSource();
@@ -259,7 +257,10 @@ final class Servers implements AutoCloseable {
             HttpRequest request =
                     request(HostNames.reachable(ServerUrls.withoutTls(server)), Call.get(Routes.LIVEZ), null, null);
             // Servers with TLS respond to a plain request with status 400.
-            return waiter.send(http, request, BodyHandlers.discarding()).statusCode() != 400;
+            BodyHandler<Void> handler =
+                    head -> new BodyTimeout<>(BodyHandlers.discarding().apply(head), options.requestTimeout(), waiter);
+            var response = sender.start(request, handler, sender.headerTimeout());
+            return probes.await(response, null, () -> false).statusCode() != 400;
         } catch (IOException e) {
             return false;
         } catch (InterruptedException e) {
@@ -272,9 +273,6 @@ final class Servers implements AutoCloseable {
         HttpRequest.BodyPublisher body = upload == null ? call.body() : upload.publisher();
         HttpRequest.Builder request =
                 HttpRequest.newBuilder(URI.create(base + call.target())).method(call.method(), body);
-        if (upload == null) { // An upload may take any time while it makes progress.
-            request.timeout(options.requestTimeout());
-        }
         if (secret != null) {
             request.header("Authorization", "Bearer " + secret);
         }
@@ -290,7 +288,6 @@ final class Servers implements AutoCloseable {
 
     @Override
     public void close() {
-        http.shutdownNow();
-        http.close();
+        sender.close();
     }
 }

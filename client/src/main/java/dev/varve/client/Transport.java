@@ -216,13 +216,17 @@ final class Transport implements AutoCloseable {
             }
             inFlight.acquire();
         } catch (InterruptedException e) {
-            throw interrupted(call);
+            throw interrupted(call, null, e);
         }
     }
 
-    private static OverloadedException interrupted(Call call) {
+    /** @param lost an earlier attempt that may have been applied, or null */
+    private static VarveException interrupted(
+            Call call, @Nullable OutcomeUnknownException lost, InterruptedException cause) {
         Thread.currentThread().interrupt();
-        return new OverloadedException(call.method() + ": interrupted while waiting to send it", Duration.ZERO, "");
+        return lost == null
+                ? new CallInterruptedException(call.toString(), cause)
+                : OutcomeUnknownException.interrupted(call, cause);
     }
 
     private <T> Answer<T> repeat(Call call, BodyHandler<T> onSuccess) {
@@ -240,6 +244,9 @@ final class Transport implements AutoCloseable {
                 failure = e;
             } catch (UncheckedIOException e) { // The source of an upload has failed.
                 throw lost == null ? e : lost;
+            }
+            if (failure.getCause() instanceof InterruptedException cause) {
+                throw lost == null ? failure : interrupted(call, lost, cause);
             }
             if (attempt == 0) {
                 failedAt = nanoTime();
@@ -289,12 +296,11 @@ final class Transport implements AutoCloseable {
      * @param lost whether this attempt or an earlier one may have been applied
      */
     private boolean isRepeatable(Call call, VarveException failure, boolean lost) {
-        boolean wasInterrupted = failure.getCause() instanceof InterruptedException;
         return switch (failure) {
             case OverloadedException busy -> !busy.is(ErrorCode.LOG_FAILED);
             case UnreachableException unreachable -> lost || servers.wereReached();
-            case OutcomeUnknownException unknown -> call.isRepeatable() && !wasInterrupted;
-            case InterruptedAnswerException broken -> call.isRepeatable() && !wasInterrupted;
+            case OutcomeUnknownException unknown -> call.isRepeatable();
+            case InterruptedAnswerException broken -> call.isRepeatable();
             case RefusedException refusal -> lost && !ErrorResponses.isVarves(refusal);
             case NotFoundException notFound -> false;
         };
@@ -312,8 +318,7 @@ final class Transport implements AutoCloseable {
         try {
             waiter.sleep(pause, () -> closed);
         } catch (InterruptedException e) {
-            OverloadedException interrupted = interrupted(call);
-            throw lost != null ? lost : interrupted;
+            throw interrupted(call, lost, e);
         }
     }
 
@@ -322,14 +327,14 @@ final class Transport implements AutoCloseable {
      *
      * @param failures the number of failures in a row before this one
      * @param ended whether the watch is closed; call {@link #wake} when that changes
-     * @throws VarveException the failure, if the thread is interrupted
+     * @throws CallInterruptedException if the thread is interrupted
      */
     void pauseAfter(VarveException failure, int failures, BooleanSupplier ended) {
         try {
             waiter.sleep(pause(failures, failure), () -> closed || ended.getAsBoolean());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw failure;
+            throw new CallInterruptedException("The watch", e);
         }
     }
 
@@ -354,7 +359,7 @@ final class Transport implements AutoCloseable {
         try {
             response = servers.send(call, handler, first, impatient);
         } catch (InterruptedAnswerException | UnreachableException e) {
-            throw closed ? closedFailure() : e;
+            throw closed && !(e instanceof CallInterruptedException) ? closedFailure() : e;
         }
         HttpResponse<Body<T>> http = response.http();
         T value = http.body().value();

@@ -59,7 +59,12 @@ interface Waiter {
     /** Makes all sleeping threads check whether their pause has ended. */
     default void wake() {}
 
-    /** Sends a request, and waits for its response until the request's timeout. */
+    /** Returns how long to wait for the header of a response whose time limit is the given one. */
+    default Duration headerTimeout(HttpRequest request, Duration limit) {
+        return limit;
+    }
+
+    /** Sends a request, and waits for its response. */
     default <T> HttpResponse<T> send(HttpClient http, HttpRequest request, BodyHandler<T> handler)
             throws IOException, InterruptedException {
         return http.send(request, handler);

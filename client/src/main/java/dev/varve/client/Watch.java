@@ -112,6 +112,7 @@ public final class Watch implements AutoCloseable {
      *     another watch from the revision of that read
      * @throws RefusedException if the user may not read the keys any more
      * @throws UnreachableException if the client is closed
+     * @throws CallInterruptedException if the thread is interrupted. A later call continues at the same place
      */
     public @Nullable Changes next() {
         while (!closed) {
@@ -275,7 +276,9 @@ public final class Watch implements AutoCloseable {
         int servers = transport.servers().size();
         boolean triedAll = failure instanceof UnreachableException || failures + 1 >= servers;
         boolean late = startByNanos != null && transport.nanoTime() - startByNanos >= 0;
-        if (Thread.currentThread().isInterrupted() || (triedAll && (late || !transport.wasReached()))) {
+        if (Thread.currentThread().isInterrupted()) {
+            throw new CallInterruptedException("The watch", failure);
+        } else if (triedAll && (late || !transport.wasReached())) {
             throw failure;
         }
         if (failures == servers) {

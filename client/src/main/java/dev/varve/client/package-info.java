@@ -39,6 +39,7 @@
  * <li>{@link dev.varve.client.RefusedException}: the server refused it.
  *     {@link dev.varve.client.ConditionFailedException}: its condition does not hold.
  * <li>{@link dev.varve.client.OutcomeUnknownException}: it may or may not have been applied.
+ * <li>{@link dev.varve.client.CallInterruptedException}: the thread was interrupted, and it was not applied.
  * </ul>
  *
  * <p><b>Retries.</b> The client repeats requests for {@code retryFor}: on the next server if one cannot be reached or

@@ -72,20 +72,23 @@ class PatientWaiter implements Waiter {
         system.wake();
     }
 
+    private boolean isSilent(HttpRequest request) {
+        return silentUrls.contains("http://" + request.uri().getAuthority());
+    }
+
+    @Override
+    public Duration headerTimeout(HttpRequest request, Duration limit) {
+        return isSilent(request) ? limit : NEVER;
+    }
+
     @Override
     public <T> HttpResponse<T> send(HttpClient http, HttpRequest request, BodyHandler<T> handler)
             throws IOException, InterruptedException {
-        boolean silent = silentUrls.contains("http://" + request.uri().getAuthority());
-        HttpRequest sent = silent
-                ? request
-                : HttpRequest.newBuilder(request, (name, value) -> true)
-                        .timeout(NEVER)
-                        .build();
         while (true) {
             try {
-                return system.send(http, sent, handler);
+                return system.send(http, request, handler);
             } catch (HttpConnectTimeoutException slowMachine) { // Nothing was sent.
-                if (silent) {
+                if (isSilent(request)) {
                     throw new HttpTimeoutException("request timed out");
                 }
             }
