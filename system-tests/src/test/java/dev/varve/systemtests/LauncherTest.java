@@ -15,6 +15,10 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -65,7 +69,7 @@ class LauncherTest {
         Path output = directory.resolve("output");
         ProcessBuilder process =
                 new ProcessBuilder(command).redirectOutput(output.toFile()).redirectError(error.toFile());
-        process.environment().keySet().removeIf(name -> name.startsWith("VARVE_"));
+        process.environment().keySet().removeIf(name -> name.matches("VARVE_.*|.*JAVA.*_OPTIONS"));
         process.environment().put("JAVA_HOME", directory.resolve("jdk").toString());
         process.environment().putAll(environment);
         assertThat(Program.exitCode(process.start())).isZero();
@@ -340,6 +344,84 @@ class LauncherTest {
         assertThat(launch(Map.of("VARVE_JAVA_OPTS", "-XX:+UseNUMA"), "server")).doesNotContain("-XX:-UseG1GC");
     }
 
+    /** Returns the collectors that a JVM is left with after these options. */
+    private static Set<String> collectors(String options) {
+        Set<String> selected = new TreeSet<>();
+        Matcher option = Pattern.compile("([+-])Use(\\w+)GC").matcher(options);
+        while (option.find()) {
+            var _ = option.group(1).equals("+") ? selected.add(option.group(2)) : selected.remove(option.group(2));
+        }
+        return selected;
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "VARVE_JAVA_OPTS", "_JAVA_OPTIONS"})
+    void aCollectorInAnyVariableOfTheJvmIsTheOnlyOneOfEachCommand(String variable) throws Exception {
+        for (String collector : List.of("Parallel", "G1", "Serial")) {
+            String option = "-XX:+Use" + collector + "GC";
+            for (String command : List.of("server", "get key", "backup run")) {
+                List<String> options = launch(Map.of(variable, "-Xss1m\n\"" + option + '"'), command.split(" "));
+                assertThat(collectors(option + options)).as(command).containsExactly(collector);
+            }
+        }
+    }
+
+    @Test
+    void theCollectorThatTheJvmReadsLastWinsAlsoFromAFile() throws Exception {
+        String all = "-XX:+UseParallelGC";
+        List<String> options = launch(Map.of("JAVA_TOOL_OPTIONS", all, "VARVE_JAVA_OPTS", "-XX:+UseZGC"), "server");
+        assertThat(collectors(all + options)).containsExactly("Z");
+
+        Path file = Files.writeString(directory.resolve("options"), all + "\r\n# -XX:+UseZGC\r\n");
+        for (String option : List.of("@" + file, "-XX:VMOptionsFile=" + file)) {
+            options = launch(Map.of("JDK_JAVA_OPTIONS", option), "server");
+            assertThat(collectors(all + options)).containsExactly("Parallel");
+        }
+        for (String none : List.of("-XX:+UseZGC -XX:-UseZGC", "-Dnote=-XX:+UseZGC", "@missing")) {
+            assertThat(collectors(
+                            launch(Map.of("JDK_JAVA_OPTIONS", none), "server").toString()))
+                    .containsExactly("G1");
+        }
+    }
+
+    /** Makes a build, and runs a command. Returns the arguments of each JVM that has started. */
+    private List<String> buildAndRun(String toolOptions) throws Exception {
+        beUnbuilt();
+        Files.writeString(
+                directory.resolve("maven/bin/mvn"),
+                "touch cli/target/quick/dist/lib/picocli-4.jar\necho \"$_JAVA_OPTIONS\" >'" + root + "/last-options'\n",
+                StandardOpenOption.APPEND);
+        Path seen = directory.resolve("seen");
+        Files.writeString(directory.resolve("jdk/bin/java"), """
+            #!/bin/sh
+            for argument; do
+                case $argument in -XX:AOTCacheOutput=*) touch "${argument#*=}" ;; esac
+            done
+            echo "$*" >>'""" + seen + "'\n");
+        launch(Map.of("MAVEN_HOME", directory + "/maven", "JAVA_TOOL_OPTIONS", toolOptions), "get", "key");
+        return Files.readAllLines(seen);
+    }
+
+    @Test
+    void theBuildAndItsCachesAreMadeWithTheCollectorOfTheUser() throws Exception {
+        assertThat(buildAndRun("-XX:+UseParallelGC"))
+                .anyMatch(line -> line.contains("-XX:AOTCacheOutput="))
+                .allSatisfy(line -> assertThat(collectors(line)).containsExactly("Parallel"));
+        String maven = Files.readString(Path.of("../.mvn/jvm.config")) + Files.readString(root.resolve("last-options"));
+        assertThat(collectors(maven)).containsExactly("Parallel");
+    }
+
+    /** Such code can crash the JVM on another processor. */
+    @Test
+    void machineCodeIsNeitherRecordedInACacheNorTakenFromOne() throws Exception {
+        assertThat(buildAndRun(""))
+                .anyMatch(line -> line.matches(".*AOTCacheOutput=[^ ]*/varve.aot .*"))
+                .anyMatch(line -> line.matches(".*AOTCacheOutput=[^ ]*/varve-cluster.aot .*"))
+                .anyMatch(line -> line.matches(".*AOTCacheOutput=[^ ]*/varve-short.aot .*"))
+                .anyMatch(line -> line.matches(".*AOTCache=.* get key"))
+                .allSatisfy(line -> assertThat(line).contains("-XX:-AOTAdapterCaching", "-XX:-AOTStubCaching"));
+    }
+
     /** The next start makes another build, of nothing. */
     private void beUnbuilt() throws IOException {
         Files.delete(root.resolve("target/launcher/current"));
@@ -550,22 +632,7 @@ class LauncherTest {
     /** The JVM passes over a cache that was made with another boot class path. */
     @Test
     void everyCacheIsMadeAndUsedWithPicocliOnTheBootClassPath() throws Exception {
-        beUnbuilt();
-        Files.writeString(
-                directory.resolve("maven/bin/mvn"),
-                "touch cli/target/quick/dist/lib/picocli-4.jar\n",
-                StandardOpenOption.APPEND);
-        Path seen = directory.resolve("seen");
-        Files.writeString(directory.resolve("jdk/bin/java"), """
-            #!/bin/sh
-            for argument; do
-                case $argument in -XX:AOTCacheOutput=*) touch "${argument#*=}" ;; esac
-            done
-            echo "$*" >>'""" + seen + "'\n");
-
-        launch(Map.of("MAVEN_HOME", directory.resolve("maven").toString()), "get", "key");
-
-        assertThat(Files.readAllLines(seen))
+        assertThat(buildAndRun(""))
                 .filteredOn(line -> line.contains("-XX:AOTCache"))
                 .anyMatch(line -> line.endsWith(" get key"))
                 .allMatch(line -> line.matches(".* -Xbootclasspath/a:[^:]*/lib/picocli-4.jar .*"));
