@@ -179,7 +179,7 @@ class CollectionCommandsTest {
     @Test
     void aMissingOrRefusedPartEndsItsCollection() throws IOException {
         assertThat(tryImport(PARTS.replace("'part':1", "'part':5"))).isEqualTo(ExitCode.FAILED);
-        assertThat(shell.err()).contains("line 2: part 5 of a collection follows part 0");
+        assertThat(shell.err()).contains("line 2: part 5 of 'jobs' does not follow part 4");
         assertThat(tryImport("{'key':'jobs','type':'list','size':3}")).isEqualTo(ExitCode.FAILED);
         assertThat(shell.err()).contains("has no \"items\"");
 
@@ -190,12 +190,10 @@ class CollectionCommandsTest {
     }
 
     @Test
-    void aFileMayBeginWithALaterPart() throws IOException {
-        for (String line : PARTS.lines().toList()) {
-            load(line);
-        }
-        assertThat(shell.err()).contains("did not follow a part of their key, such as 'jobs' in line 1");
-        assertThat(out("get", "jobs", "-o", "raw")).isEqualTo("a\nb\nc\n");
+    void aLaterPartWithoutThePartsBeforeItIsRefused() throws IOException {
+        assertThat(tryImport(PARTS.lines().toList().getLast())).isEqualTo(ExitCode.FAILED);
+        assertThat(shell.err()).contains("line 1: part 2 of 'jobs' does not follow part 1");
+        assertThat(out("range", "--count-only")).isEqualTo("0\n");
     }
 
     @Test

@@ -19,7 +19,8 @@ final class CsvOptions {
     @Option(
             names = "--header",
             negatable = true,
-            description = "CSV: whether the first line has the names of the columns. Default: detected.")
+            description = "CSV: whether the first line has the names of the columns. Needed unless they are key and"
+                    + " value, or --columns has them.")
     private @Nullable Boolean header;
 
     @Option(

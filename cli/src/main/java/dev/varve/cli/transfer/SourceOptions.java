@@ -27,6 +27,8 @@ import dev.varve.transfer.redis.KeyMapping;
 import dev.varve.transfer.redis.RedisAddress;
 import dev.varve.transfer.redis.RedisScope;
 import dev.varve.transfer.redis.RedisSource;
+import dev.varve.transfer.text.EmptyInput;
+import dev.varve.transfer.text.EtcdFiles;
 import dev.varve.transfer.text.SourceText;
 import dev.varve.transfer.text.Unpacked;
 import java.io.BufferedInputStream;
@@ -236,6 +238,8 @@ final class SourceOptions {
                     + " Valkey, use redis://HOST:PORT. Download a file first.");
         } else if (!name.equals("-") && !Files.exists(Path.of(name))) {
             throw new Failure("The file or directory " + name + " does not exist.");
+        } else if (!name.equals("-") && Files.isRegularFile(Path.of(name))) {
+            EmptyInput.refuse(Path.of(name));
         }
     }
 
@@ -348,6 +352,8 @@ final class SourceOptions {
         SourceFormat found = SourceFormat.ofContent(path);
         if (found == SourceFormat.ZIP && SourceFormat.isNamedTable(source)) {
             throw new Failure(source + " is a spreadsheet. Save it as CSV, and import that file.");
+        } else if (found == SourceFormat.DIR) {
+            EtcdFiles.refuseDirectory(path);
         }
         return found;
     }
@@ -375,10 +381,16 @@ final class SourceOptions {
 
     private static Source zip(Path path, byte[] prefixBytes, boolean keepGoing) throws IOException {
         ZipSource zip = new ZipSource(path, prefixBytes);
-        if (!keepGoing) {
-            zip.check();
+        try {
+            zip.requireFiles();
+            if (!keepGoing) {
+                zip.check();
+            }
+            return zip;
+        } catch (IOException | RuntimeException e) {
+            zip.close();
+            throw e;
         }
-        return zip;
     }
 
     /**

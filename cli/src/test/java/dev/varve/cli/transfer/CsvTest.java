@@ -92,32 +92,91 @@ class CsvTest {
                 "My keys;;\n\nkey;value;ttl\na;1;\nb;ü;\n",
                 "key,value,key64,value64\na,,,MQ==\n,ü,Yg==,\n"
             })
-    void twoColumnsOrTheNamesKeyAndValueNeedNoOptions(String text) throws IOException {
-        assertThat(imported(text)).isEqualTo("a=1 b=ü");
-        assertThat(imported(ExitCode.OK, "in.csv", ("\uFEFF" + text).getBytes(UTF_8)))
+    void theFormOfATableIsDetected(String text) throws IOException {
+        String[] options = text.matches("(?is).*key.*") ? new String[0] : new String[] {"--no-header"};
+        assertThat(imported(text, options)).isEqualTo("a=1 b=ü");
+        assertThat(imported(ExitCode.OK, "in.csv", ("\uFEFF" + text).getBytes(UTF_8), options))
                 .isEqualTo("a=1 b=ü");
-        assertThat(imported(ExitCode.OK, "in.csv", ("\uFEFF" + text).getBytes(UTF_16LE)))
+        assertThat(imported(ExitCode.OK, "in.csv", ("\uFEFF" + text).getBytes(UTF_16LE), options))
                 .isEqualTo("a=1 b=ü");
     }
 
     @Test
     void quotationMarksKeepDelimitersLineBreaksAndThemselves() throws IOException {
-        assertThat(imported("a,\"x, \"\"y\"\"\r\nz\"\nb,5\" wide\nc,\"\"\nd,\n\"e\"\"\",\" 1 \"\n"))
+        assertThat(imported("key,value\na,\"x, \"\"y\"\"\r\nz\"\nb,5\" wide\nc,\"\"\nd,\n\"e\"\"\",\" 1 \"\n"))
                 .isEqualTo("a=x, \"y\"\r\nz b=5\" wide c= d= e\"= 1 ");
     }
 
     @Test
     void whetherTheFirstLineIsAHeaderIsSaidOrAsked() throws IOException {
-        assertThat(imported("city,country\nTurku,Finland\n")).isEqualTo("Turku=Finland city=country");
-        assertThat(shell.err())
-                .contains("Columns, separated by ',': key = 1, value = 2. "
-                        + "The first line is an entry: city, country. --header leaves it out.");
+        assertThat(refused("city,country\nTurku,Finland\n")).contains("city, country", "--header", "--no-header");
+        assertThat(refused("a,b,c\nd,e,f\n", "--columns", "1,3")).contains("a, b, c", "--header", "--no-header");
+        assertThat(imported("key,value,x\nd,e,f\n", "--columns", "1,3")).isEqualTo("d=f");
         assertThat(imported("city,country\nTurku,Finland\n", "--header")).isEqualTo("Turku=Finland");
         String numbered = "id,name\n1,Ann\n2,Bo\n";
         assertThat(refused(numbered)).contains("id, name", "--header", "--no-header");
         assertThat(refused("value,ttl\na,30s\n")).contains("value, ttl", "--no-header");
         assertThat(imported(numbered, "--header")).isEqualTo("1=Ann 2=Bo");
         assertThat(imported(numbered, "--no-header")).isEqualTo("1=Ann 2=Bo id=name");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"Staff\n", "Staff,\n", "Staff,,\nMarch,,\n,,\n", "\"Staff, March\"\n\n"})
+    void aTitleIsSkippedOrNamed(String title) throws IOException {
+        assertThat(imported(title + "key,value\na,1\nb,2\n")).isEqualTo("a=1 b=2");
+        assertThat(shell.err()).contains("Skipping the title: Staff");
+        String table = title + "id,name\na,1\nb,2\n";
+        assertThat(imported(table, "--columns", "id,name")).isEqualTo("a=1 b=2");
+        assertThat(refused(table)).contains("title", "Staff");
+        assertThat(refused(table, "--header")).contains("title", "Staff");
+        assertThat(refused(table, "--header", "--columns", "1,2")).contains("title", "Staff");
+    }
+
+    @Test
+    void aTitleThatLooksLikeARowIsNamed() throws IOException {
+        assertThat(refused("Staff, March\nkey,value\na,1\n")).contains("header", "line 2", "title");
+        assertThat(refused("Staff, March\nkey,value\na,1\n", "--header")).contains("line 2", "title");
+        assertThat(refused("Staff, March\nid,name\na,1\n", "--columns", "id,name"))
+                .contains("line 2", "title");
+        assertThat(refused("Staff, March\n\nid,name\na,1\n", "--header")).contains("title", "Staff");
+        assertThat(refused("Staff\na,1\n", "--no-header")).contains("title", "Staff");
+        assertThat(refused("Staff,\n,\na,1\nb,2\n", "--no-header")).contains("title", "Staff");
+        assertThat(imported("a,\nkey,value\n", "--no-header")).isEqualTo("a= key=value");
+    }
+
+    @Test
+    void joinedFilesDoNotGiveTheirHeaderAsAKey() throws IOException {
+        for (String second : List.of("key,value\n", "\uFEFFkey,value\n", "\uFEFF\"b\",2\n")) {
+            byte[] text = ("key,value\na,1\n" + second).getBytes(UTF_8);
+            assertThat(imported(ExitCode.FAILED, "in.csv", text, "--keep-going"))
+                    .isEqualTo("a=1");
+            assertThat(shell.err()).contains("line 3", "joined");
+        }
+        assertThat(imported("key,value\n\"key\",value\n", "--restart")).isEqualTo("key=value");
+    }
+
+    @Test
+    void aColumnWithoutANameIsNotDroppedSilently() throws IOException {
+        imported(ExitCode.FAILED, "in.csv", "key,value,\na,1,\nb,2,5\n".getBytes(UTF_8));
+        assertThat(shell.err()).contains("These columns were left out: 3", "--leave-out columns");
+    }
+
+    @Test
+    void anExportThatEndsWithinARowIsRefused() throws IOException {
+        assertThat(refused("key,value,expires,key64,value64\na,half of the val"))
+                .contains("line 2", "cut off");
+    }
+
+    @Test
+    void theFirstRowMayBeLongerThanWhatIsLookedAt() throws IOException {
+        String value = "x".repeat(100_000);
+        assertThat(imported("a,\"" + value + "\"\nb,2\n", "--no-header").equals("a=" + value + " b=2"))
+                .isTrue();
+    }
+
+    @Test
+    void aRowHasALimitedNumberOfCells() throws IOException {
+        assertThat(refused("key,value\na,1" + ",".repeat(200_000))).contains("line 2", "too long");
     }
 
     @Test
@@ -135,11 +194,11 @@ class CsvTest {
     void whatMaySeparateColumnsInTwoWaysIsAsked() throws IOException {
         String prices = "tea;1,5\nmilk;0,9\n";
         assertThat(refused(prices)).contains("--delimiter ';'");
-        assertThat(imported(prices, "--delimiter", ";")).isEqualTo("milk=0,9 tea=1,5");
+        assertThat(imported(prices, "--delimiter", ";", "--no-header")).isEqualTo("milk=0,9 tea=1,5");
         assertThat(imported("name;price\n" + prices, "--header")).isEqualTo("milk=0,9 tea=1,5");
-        assertThat(imported(ExitCode.OK, "in.tsv", "a\t1,2\nb\t3,4\n".getBytes(UTF_8)))
+        assertThat(imported(ExitCode.OK, "in.tsv", "a\t1,2\nb\t3,4\n".getBytes(UTF_8), "--no-header"))
                 .isEqualTo("a=1,2 b=3,4");
-        assertThat(imported("a|1\nb|2\n", "--delimiter", "|")).isEqualTo("a=1 b=2");
+        assertThat(imported("a|1\nb|2\n", "--delimiter", "|", "--no-header")).isEqualTo("a=1 b=2");
         assertThat(refused("a|1\nb|2\n")).contains("one column", "--delimiter");
     }
 
@@ -154,9 +213,10 @@ class CsvTest {
             })
     void aRowThatIsNoEntryIsNamedOrPassedOver(String row, String message) throws IOException {
         String text = "a,1\n" + row + "\nc,3\n";
-        imported(ExitCode.FAILED, "in.csv", text.getBytes(UTF_8));
+        imported(ExitCode.FAILED, "in.csv", text.getBytes(UTF_8), "--no-header");
         assertThat(shell.err()).contains(message, "--keep-going");
-        assertThat(imported(ExitCode.FAILED, "in.csv", text.getBytes(UTF_8), "--keep-going", "--restart"))
+        assertThat(imported(
+                        ExitCode.FAILED, "in.csv", text.getBytes(UTF_8), "--keep-going", "--restart", "--no-header"))
                 .isEqualTo("a=1 c=3");
         assertThat(shell.err()).contains(message, "1 refused");
     }
@@ -166,9 +226,9 @@ class CsvTest {
         assertThat(imported("key, value\nprice, 35\ncolours, \" red, green\"\n"))
                 .isEqualTo("colours= red, green price=35");
         assertThat(shell.err()).contains("Blanks after ',' are dropped.");
-        assertThat(imported("a,1\nb, 2\nc ,3\nd,\" 4\"\n")).isEqualTo("a=1 b= 2 c =3 d= 4");
+        assertThat(imported("a,1\nb, 2\nc ,3\nd,\" 4\"\n", "--no-header")).isEqualTo("a=1 b= 2 c =3 d= 4");
         assertThat(shell.err()).contains("In 2 rows, the key or value begins or ends with a blank", "line 2");
-        assertThat(imported("a,\" 1\"\nb,2\n")).isEqualTo("a= 1 b=2");
+        assertThat(imported("a,\" 1\"\nb,2\n", "--no-header")).isEqualTo("a= 1 b=2");
         assertThat(shell.err()).doesNotContainIgnoringCase("blank");
     }
 
@@ -211,8 +271,8 @@ class CsvTest {
 
     @Test
     void wrongQuotationMarksAreNamedByTheirLine() throws IOException {
-        for (String text : List.of("a,1\r\nb,\"2\r\n\r\n", "a,1\n\"b\" b,2\n")) {
-            imported(ExitCode.FAILED, "in.csv", text.getBytes(UTF_8), "--restart");
+        for (String text : List.of("a,1\r\nb,\"2\r\n\r\n", "a,1\n\"b\" b,2\n", "\n\"b\" b,2\n")) {
+            imported(ExitCode.FAILED, "in.csv", text.getBytes(UTF_8), "--restart", "--no-header");
             assertThat(shell.err()).contains("in.csv, line 2: ", "quotation mark");
         }
     }

@@ -37,8 +37,9 @@ class FileAdviceTest extends AdviceFixture {
         "Give their numbers, such as --columns 1,2.",
         "separates them, add --delimiter.",
         "Say which, such as --delimiter ';' or --delimiter tab.",
-        "Add --header if it is one, or --no-header to import it.",
-        "--header leaves it out."
+        "Add --header if the table begins with a header, or --no-header if",
+        "If all lines are entries, add --no-header.",
+        "name the columns of the header, such as --columns id,name."
     })
     void aboutCsv() throws Exception {
         write("wide.csv", "a,b,c\nd,e,f\n");
@@ -48,13 +49,13 @@ class FileAdviceTest extends AdviceFixture {
         takeKeys("a", "d");
 
         write("bars.csv", "a|b\nc|d\n");
-        worksOnlyWith("import ./bars.csv", "--delimiter |");
+        worksOnlyWith("import ./bars.csv --no-header", "--delimiter |");
         takeKeys("a", "c");
         works("import ./bars.csv --delimiter | --header");
         takeKeys("c");
 
         write("unclear.csv", "a,b;c\nd,e;f\n");
-        worksOnlyWith("import ./unclear.csv", "--delimiter ';'");
+        worksOnlyWith("import ./unclear.csv --no-header", "--delimiter ';'");
         takeKeys("a,b", "d,e");
 
         write("ages.csv", "name,age\nann,7\nbob,8\n");
@@ -62,6 +63,14 @@ class FileAdviceTest extends AdviceFixture {
         takeKeys("ann", "bob");
         works("import ./ages.csv --no-header");
         takeKeys("name", "ann", "bob");
+
+        write("words.csv", "door,Tür\nkey,value\n");
+        worksOnlyWith("import ./words.csv", "--no-header");
+        takeKeys("door", "key");
+
+        write("staff.csv", "Staff\nid,name\n7,Ann\n");
+        worksOnlyWith("import ./staff.csv --header", "--columns id,name");
+        takeKeys("7");
     }
 
     @Test
@@ -69,6 +78,8 @@ class FileAdviceTest extends AdviceFixture {
         "'varve batch' stores one object ... For CSV, add --format csv.",
         "Repeat etcdctl without --keys-only, or add --empty-values",
         "Repeat etcdctl without --limit.",
+        "import the output of 'etcdctl get --prefix",
+        "is a data directory of etcd. To store each file as a value, add --format dir.",
         "Use --keep-going to import the others."
     })
     void aboutJson() throws Exception {
@@ -87,6 +98,9 @@ class FileAdviceTest extends AdviceFixture {
         write("whole.json", whole);
         corrected("import ./limited.json", "limited", "whole");
         takeKeys("a");
+        write("etcd/member/snap/db", "");
+        worksOnlyWith("import ./etcd", "--format dir");
+        takeKeys("member/snap/db");
 
         write("long.ndjson", ENTRY.replace("\"a\"", "\"" + "k".repeat(5000) + "\"") + ENTRY);
         fails("import ./long.ndjson");

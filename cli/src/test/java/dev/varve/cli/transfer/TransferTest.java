@@ -268,7 +268,9 @@ class TransferTest {
                     .append("\"}\n\n");
         }
         shell.input(lines.toString().getBytes(UTF_8));
-        assertThat(varve("import", "-")).as(shell.err()).isEqualTo(ExitCode.OK);
+        assertThat(varve("import", "-", "--leave-out", "repeats"))
+                .as(shell.err())
+                .isEqualTo(ExitCode.OK);
         assertThat(server.entries.values())
                 .map(value -> new String(value, UTF_8))
                 .containsExactly("1998", "1999", "1997");

@@ -1,14 +1,18 @@
 package dev.varve.transfer.csv;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import dev.varve.transfer.Expires;
 import dev.varve.transfer.InvalidOptionException;
 import dev.varve.transfer.TransferException;
+import dev.varve.transfer.text.EmptyInput;
 import dev.varve.transfer.text.SourceText;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
@@ -21,7 +25,8 @@ import java.util.stream.Collectors;
  * @param rowsBefore how many rows stand before the first entry
  * @param width how many columns there are
  * @param columns the places of columns, from 0, by what they mean, such as {@link #KEY}
- * @param others the names of the columns that are not imported; empty if there are none
+ * @param hasHeader whether the last of the rows before the entries is a header
+ * @param others the names of the columns that are not imported, by their places, as far as the first row fills them
  * @param remark says how the file is read
  */
 record CsvLayout(
@@ -30,7 +35,8 @@ record CsvLayout(
         int rowsBefore,
         int width,
         Map<String, Integer> columns,
-        String others,
+        boolean hasHeader,
+        Map<Integer, String> others,
         String remark) {
 
     static final String KEY = "key";
@@ -54,109 +60,94 @@ record CsvLayout(
     private static final int SHOWN_CHARS_MAX = 20;
     private static final int SHOWN_CELLS_MAX = 8;
 
-    private static final Pattern NUMBER = Pattern.compile("\\s*[-+]?[0-9]+([.,][0-9]+)*\\s*");
     private static final Pattern COLUMN_NUMBER = Pattern.compile("[1-9][0-9]{0,4}");
 
     /** Finds the layout by the beginning of the text. */
     static CsvLayout of(SourceText text, CsvHints options) throws IOException {
         CsvSample sample = CsvSample.of(text, options.delimiter());
-        if (sample.rows().isEmpty()) {
-            return new CsvLayout(sample.delimiter(), false, 0, 0, Map.of(), "", "The file has no rows.");
+        if (sample.rows().isEmpty() || new String(text.head(), UTF_8).isBlank()) {
+            throw whyNoRows(text, sample);
         }
+        String name = text.name();
+        CsvHeader header = new CsvHeader(name, sample);
         List<String> chosen = options.columns();
-        boolean hasHeader = !Boolean.FALSE.equals(options.header());
-        if (chosen != null) {
-            return chosen(text.name(), sample, options, chosen);
+        boolean mayHaveHeader = !Boolean.FALSE.equals(options.header());
+        if (chosen != null && !chosen.stream().allMatch(COLUMN_NUMBER.asMatchPredicate())) {
+            if (!mayHaveHeader) {
+                throw new InvalidOptionException(
+                        "Without a header, columns have no names. Give their numbers, such as --columns 1,2.");
+            }
+            int headerAt = header.with(chosen);
+            List<String> names = CsvSample.names(sample.rows().get(headerAt));
+            return chosen(
+                    sample,
+                    headerAt,
+                    CsvSample.names(chosen).stream().map(names::indexOf).toList());
         }
-        int headerAt = hasHeader ? headerAt(sample) : -1;
-        if (headerAt >= 0) {
+        int headerAt = mayHaveHeader ? header.withUsualNames() : CsvHeader.NONE;
+        if (headerAt != CsvHeader.NONE && chosen != null) {
+            return chosen(sample, headerAt, places(name, chosen, sample.rows().get(headerAt)));
+        } else if (headerAt != CsvHeader.NONE) {
             Map<String, Integer> columns = new LinkedHashMap<>();
             List<String> names = CsvSample.names(sample.rows().get(headerAt));
-            NAMES.stream().filter(names::contains).forEach(name -> columns.put(name, names.indexOf(name)));
+            NAMES.stream().filter(names::contains).forEach(known -> columns.put(known, names.indexOf(known)));
             return of(sample, headerAt, columns);
         }
+        header.refuseTitle(options.header());
+        List<Integer> places = chosen == null
+                ? onlyTwo(name, sample)
+                : places(name, chosen, sample.rows().getFirst());
+        return chosen(sample, header.asTold(options.header()), places);
+    }
+
+    private static TransferException whyNoRows(SourceText text, CsvSample sample) throws IOException {
+        CsvReader reader = new CsvReader(text.name(), text.text(), sample.delimiter(), CsvSource.CELL_BYTES_MAX, false);
+        if (sample.hasDelimiterRow()) {
+            reader.next();
+        }
+        CsvReader.Row row = reader.next(); // Throws if its quotation marks are wrong.
+        return row == null || !sample.rows().isEmpty()
+                ? EmptyInput.refusal(text.name())
+                : new TransferException(text.name() + " is empty up to line " + row.line() + ". Remove those lines.");
+    }
+
+    private static List<Integer> onlyTwo(String name, CsvSample sample) {
         if (sample.width() == 2) {
-            return of(sample, headerAt(text.name(), sample, options), Map.of(KEY, 0, VALUE, 1));
+            return List.of(0, 1);
         }
         throw new TransferException(
                 sample.width() < 2
-                        ? text.name() + " has one column, but import needs a key and a value. If another character"
+                        ? name + " has one column, but import needs a key and a value. If another character"
                                 + " than a comma, a semicolon or a tab separates them, add --delimiter."
-                        : text.name() + " has " + sample.width() + " columns: "
+                        : name + " has " + sample.width() + " columns: "
                                 + show(sample.rows().getFirst())
                                 + ". Say which are key and value, such as --columns 1,2, or by their names.");
     }
 
-    /** The row that names a key and a value, if nothing but a title stands above it; else -1. */
-    private static int headerAt(CsvSample sample) {
-        for (int i = 0; i < sample.rows().size(); i++) {
-            List<String> names = CsvSample.names(sample.rows().get(i));
-            if ((names.contains(KEY) || names.contains(KEY64)) && (names.contains(VALUE) || names.contains(VALUE64))) {
-                return i;
-            }
-            if (names.stream().filter(name -> !name.isEmpty()).count() > 1) {
-                return -1;
-            }
-        }
-        return -1;
-    }
-
-    /** 0 if the first row is a header without the usual names, -1 if it is an entry. */
-    private static int headerAt(String name, CsvSample sample, CsvHints options) {
-        if (options.header() == null && looksLikeHeader(sample)) {
-            throw new TransferException("The first line of " + name + " looks like a header: "
-                    + show(sample.rows().getFirst()) + ". Add --header if it is one, or --no-header to import it.");
-        }
-        return Boolean.TRUE.equals(options.header()) ? 0 : -1;
-    }
-
-    /** Whether the first row has one of the usual names, or text where all others have numbers. */
-    private static boolean looksLikeHeader(CsvSample sample) {
-        if (CsvSample.names(sample.rows().getFirst()).stream().anyMatch(NAMES::contains)) {
-            return true;
-        }
-        List<List<String>> others = sample.rows().subList(1, sample.rows().size());
-        List<String> first = sample.rows().getFirst();
-        for (int i = 0; i < sample.width() && !others.isEmpty(); i++) {
-            int column = i;
-            if (!first.get(i).isBlank()
-                    && !isNumber(first, i)
-                    && others.stream().allMatch(row -> isNumber(row, column))) {
-                return true;
-            }
-        }
-        return false;
-    }
-
-    private static boolean isNumber(List<String> row, int column) {
-        return column < row.size() && NUMBER.matcher(row.get(column)).matches();
-    }
-
-    /** The columns that the user names, or counts. */
-    private static CsvLayout chosen(String name, CsvSample sample, CsvHints options, List<String> chosen) {
-        List<String> first = sample.rows().getFirst();
-        boolean areNumbers =
-                chosen.stream().allMatch(column -> COLUMN_NUMBER.matcher(column).matches());
-        if (!areNumbers && Boolean.FALSE.equals(options.header())) {
-            throw new InvalidOptionException(
-                    "Without a header, columns have no names. Give their numbers, such as --columns 1,2.");
-        }
-        Map<String, Integer> columns = new LinkedHashMap<>();
-        for (String column : chosen) {
-            int place = areNumbers
-                    ? Integer.parseInt(column) - 1
-                    : CsvSample.names(first)
-                            .indexOf(CsvSample.names(List.of(column)).getFirst());
-            if (place < 0 || place >= first.size()) {
+    /** Returns the places of the columns whose numbers the user gives. */
+    private static List<Integer> places(String name, List<String> numbers, List<String> first) {
+        List<Integer> places = new ArrayList<>();
+        for (String number : numbers) {
+            places.add(Integer.parseInt(number) - 1);
+            if (places.getLast() >= first.size()) {
                 throw new TransferException(
-                        name + " has no column '" + column + "'. Its first line has: " + show(first) + ".");
+                        name + " has no column '" + number + "'. Its first line has: " + show(first) + ".");
             }
-            String meaning = NAMES.get(columns.size());
-            boolean isDeadline =
-                    meaning.equals(TTL) && CsvSample.names(first).get(place).equals(EXPIRES);
-            columns.put(isDeadline ? EXPIRES : meaning, place);
         }
-        return of(sample, areNumbers ? headerAt(name, sample, options) : 0, columns);
+        return places;
+    }
+
+    /** @param places those of key, value and maybe the deadline, which is a time to live unless it is named so */
+    private static CsvLayout chosen(CsvSample sample, int headerAt, List<Integer> places) {
+        Map<String, Integer> columns = new LinkedHashMap<>();
+        for (int place : places) {
+            String meaning = NAMES.get(columns.size());
+            String named = headerAt < 0
+                    ? ""
+                    : CsvSample.names(sample.rows().get(headerAt)).get(place);
+            columns.put(meaning.equals(TTL) && named.equals(EXPIRES) ? EXPIRES : meaning, place);
+        }
+        return of(sample, headerAt, columns);
     }
 
     private static CsvLayout of(CsvSample sample, int headerAt, Map<String, Integer> columns) {
@@ -169,18 +160,18 @@ record CsvLayout(
                 meanings.add(name.equalsIgnoreCase(meaning) ? meaning : meaning + " = " + name);
             }
         }
-        List<String> others = new ArrayList<>();
+        Map<Integer, String> others = new TreeMap<>();
         for (int i = 0; i < first.size(); i++) {
             if (!columns.containsValue(i) && !first.get(i).isBlank()) {
-                others.add(headerAt < 0 ? "" + (i + 1) : first.get(i));
+                others.put(i, headerAt < 0 ? "" + (i + 1) : first.get(i));
             }
         }
         String delimiter = sample.delimiter() == '\t' ? "tabs" : "'" + sample.delimiter() + "'";
         String remark = "Columns, separated by " + delimiter
                 + ": " + String.join(", ", meanings) + "."
                 + (sample.hasBlanks() ? " Blanks after " + delimiter + " are dropped." : "")
-                + (others.isEmpty() ? "" : " Not imported: " + show(others) + ".")
-                + (headerAt < 0 ? " The first line is an entry: " + show(first) + ". --header leaves it out." : "");
+                + (others.isEmpty() ? "" : " Not imported: " + show(List.copyOf(others.values())) + ".")
+                + (headerAt > 0 ? " Skipping the title: " + show(sample.rows().getFirst()) + "." : "");
         int width = headerAt < 0 ? sample.width() : first.size();
         return new CsvLayout(
                 sample.delimiter(),
@@ -188,11 +179,12 @@ record CsvLayout(
                 headerAt + 1 + (sample.hasDelimiterRow() ? 1 : 0),
                 width,
                 columns,
-                others.isEmpty() ? "" : show(others),
+                headerAt >= 0,
+                others,
                 remark);
     }
 
-    private static String show(List<String> cells) {
+    static String show(List<String> cells) {
         String shown = cells.stream()
                 .limit(SHOWN_CELLS_MAX)
                 .map(cell -> cell.length() <= SHOWN_CHARS_MAX ? cell : cell.substring(0, SHOWN_CHARS_MAX) + "..")

@@ -1,6 +1,7 @@
 package dev.varve.transfer.csv;
 
 import dev.varve.transfer.TransferException;
+import dev.varve.transfer.Wording;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
@@ -19,6 +20,7 @@ final class CsvReader {
 
     private static final int BUFFER_BYTES = 64 << 10;
     private static final int CELL_BYTES_MIN = 256;
+    private static final int CELLS_MAX = 100_000;
 
     private final String name;
     private final InputStream in;
@@ -58,7 +60,7 @@ final class CsvReader {
             return length > bytes.length;
         }
 
-        private boolean isBlank() {
+        boolean isBlank() {
             for (byte b : bytes) {
                 if (b != ' ') {
                     return false;
@@ -72,8 +74,10 @@ final class CsvReader {
      * A line, or several if there are line breaks in quotation marks.
      *
      * @param line the number of the first one, from 1
+     * @param followsEmpty whether a row without content stands before it
+     * @param hasLineEnd false if the text ends without one
      */
-    record Row(long line, List<Cell> cells) {
+    record Row(long line, List<Cell> cells, boolean followsEmpty, boolean hasLineEnd) {
         /** Whether this is more than a line of blanks. */
         private boolean hasContent() {
             return width() > 0 && !(cells.size() == 1 && cells.getFirst().isBlank());
@@ -110,20 +114,29 @@ final class CsvReader {
     /**
      * The next row that has any content; null behind the last.
      *
-     * @throws TransferException if the quotation marks are wrong
+     * @throws TransferException if the quotation marks are wrong, or the row is too long
      */
     @Nullable
     Row next() throws IOException {
-        while (peek() >= 0) {
-            Row row = new Row(line, new ArrayList<>());
-            row.cells().add(readCell());
-            while (peek() == delimiter) {
+        for (boolean followsEmpty = false; peek() >= 0; followsEmpty = true) {
+            long first = line;
+            List<Cell> cells = new ArrayList<>();
+            long keptBytes = 0;
+            int end;
+            do {
+                cells.add(readCell());
+                keptBytes += cells.getLast().bytes().length;
+                if (cells.size() > CELLS_MAX || keptBytes > 2L * cellBytesMax) {
+                    throw new TransferException(
+                            name + ", line " + first + ": the row is too long. It may have " + CELLS_MAX
+                                    + " cells, and " + Wording.size(2L * cellBytesMax) + ". Are line ends missing?");
+                }
+                end = take();
+            } while (end == delimiter);
+            if (end == '\r' && peek() == '\n') {
                 take();
-                row.cells().add(readCell());
             }
-            if (take() == '\r' && peek() == '\n') {
-                take();
-            }
+            Row row = new Row(first, cells, followsEmpty, end >= 0);
             if (row.hasContent()) {
                 return row;
             }

@@ -7,6 +7,8 @@ import dev.varve.transfer.text.SourceText;
 import dev.varve.transfer.text.Unpacked;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.SequenceInputStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -21,8 +23,10 @@ import org.jspecify.annotations.Nullable;
  * @param hasDelimiterRow whether the first row of the file, which is not among the rows here, only names the delimiter
  * @param hasBlanks whether somebody typed a blank behind each delimiter, as in {@code a, b}
  * @param rows cells as text; the last row may be cut off if it is the only one
+ * @param read the same rows as they were read
  */
-record CsvSample(char delimiter, boolean hasDelimiterRow, boolean hasBlanks, List<List<String>> rows) {
+record CsvSample(
+        char delimiter, boolean hasDelimiterRow, boolean hasBlanks, List<List<String>> rows, List<CsvReader.Row> read) {
 
     private static final char[] DELIMITERS = {',', ';', '\t'};
     private static final int ROWS_MAX = 100;
@@ -71,15 +75,17 @@ record CsvSample(char delimiter, boolean hasDelimiterRow, boolean hasBlanks, Lis
     private static CsvSample read(String name, byte[] head, char delimiter, boolean hasDelimiterRow)
             throws IOException {
         List<CsvReader.Row> rows = new ArrayList<>();
-        CsvReader reader = new CsvReader(name, new ByteArrayInputStream(head), delimiter, head.length, false);
         boolean isCut = !SourceText.isWhole(head);
+        byte[] closing = isCut ? new byte[] {'"'} : new byte[0]; // The head may end within quotation marks.
+        InputStream in = new SequenceInputStream(new ByteArrayInputStream(head), new ByteArrayInputStream(closing));
+        CsvReader reader = new CsvReader(name, in, delimiter, head.length, false);
         try {
             CsvReader.Row row = reader.next();
             for (; row != null && rows.size() < ROWS_MAX; row = reader.next()) {
                 rows.add(row);
             }
             isCut &= row == null;
-        } catch (TransferException e) { // The head ends within quotation marks, or this is the wrong delimiter.
+        } catch (TransferException e) { // This is the wrong delimiter, or the reader of the whole text reports it.
             isCut = false;
         }
         if (hasDelimiterRow && !rows.isEmpty()) {
@@ -93,7 +99,8 @@ record CsvSample(char delimiter, boolean hasDelimiterRow, boolean hasBlanks, Lis
                 delimiter,
                 hasDelimiterRow,
                 hasBlanks,
-                rows.stream().map(row -> texts(row, hasBlanks)).toList());
+                rows.stream().map(row -> texts(row, hasBlanks)).toList(),
+                rows);
     }
 
     /** Empty and quoted cells mean the same without a blank before them, so they need none. */

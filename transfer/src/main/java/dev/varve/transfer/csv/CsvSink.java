@@ -22,24 +22,25 @@ public final class CsvSink implements Sink {
 
     private final @Nullable PartFile file;
     private final OutputStream out;
+    private boolean hasHeader;
 
-    private CsvSink(@Nullable PartFile file, OutputStream out) throws IOException {
+    private CsvSink(@Nullable PartFile file, OutputStream out) {
         this.file = file;
         this.out = out;
-        out.write((String.join(",", CsvLayout.EXPORTED) + "\n").getBytes(UTF_8));
     }
 
-    public static CsvSink file(PartFile file) throws IOException {
+    public static CsvSink file(PartFile file) {
         return new CsvSink(file, file);
     }
 
-    public static CsvSink stream(OutputStream out) throws IOException {
+    public static CsvSink stream(OutputStream out) {
         return new CsvSink(null, out);
     }
 
     @Override
     public @Nullable String write(Entry entry) throws IOException {
         byte[] expires = entry.ttl() == null ? EMPTY : Expires.text(entry.ttl()).getBytes(UTF_8);
+        writeHeader();
         boolean isKeyText = isText(entry.key());
         boolean isValueText = isText(entry.value());
         writeCell(isKeyText ? entry.key() : EMPTY);
@@ -53,6 +54,14 @@ public final class CsvSink implements Sink {
         writeBase64(isValueText ? EMPTY : entry.value());
         out.write('\n');
         return null;
+    }
+
+    /** Writes the header as late as possible. Without rows it stands for an export of no keys, not for a failure. */
+    private void writeHeader() throws IOException {
+        if (!hasHeader) {
+            hasHeader = true;
+            out.write((String.join(",", CsvLayout.EXPORTED) + "\n").getBytes(UTF_8));
+        }
     }
 
     /** A zero byte is not text: import and others take such a file for a binary one. */
@@ -111,6 +120,7 @@ public final class CsvSink implements Sink {
 
     @Override
     public void finish() throws IOException {
+        writeHeader();
         out.flush();
         if (file != null) {
             file.finish();

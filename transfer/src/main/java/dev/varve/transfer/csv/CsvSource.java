@@ -14,6 +14,7 @@ import dev.varve.storage.StoreOptions;
 import dev.varve.transfer.Expires;
 import dev.varve.transfer.Prefix;
 import dev.varve.transfer.TransferException;
+import dev.varve.transfer.compare.RepeatedKeys;
 import dev.varve.transfer.importer.FileDeadlines;
 import dev.varve.transfer.importer.Item;
 import dev.varve.transfer.importer.Loss;
@@ -26,22 +27,32 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** The rows of a CSV file. A row that is no entry can be passed over; one with wrong quotation marks cannot. */
 public final class CsvSource implements Source {
 
     /** In base64, the longest value takes a third more. */
-    private static final int CELL_BYTES_MAX = StoreOptions.VALUE_BYTES_BOUND / 3 * 4 + 4;
+    static final int CELL_BYTES_MAX = StoreOptions.VALUE_BYTES_BOUND / 3 * 4 + 4;
 
     private static final CsvReader.Cell NO_CELL = new CsvReader.Cell(new byte[0], 0, false, false);
+
+    private static final byte[] MARK = "\uFEFF".getBytes(UTF_8);
 
     private final SourceText text;
     private final byte[] prefix;
     private final CsvLayout layout;
     private final CsvReader reader;
+    private final CsvReader.@Nullable Row header;
     private final boolean areColumnsChosen;
     private final FileDeadlines deadlines = new FileDeadlines();
+    private final RepeatedKeys repeats = new RepeatedKeys("line");
+
+    /** The names of the columns that are not imported, by their places. */
+    private final Map<Integer, String> others;
+
     private long next;
     private long rowsWithBlanks;
     private long firstLineWithBlanks;
@@ -50,11 +61,14 @@ public final class CsvSource implements Source {
         this.text = text;
         this.prefix = prefix;
         this.layout = CsvLayout.of(text, options);
+        this.others = new TreeMap<>(layout.others());
         this.areColumnsChosen = options.columns() != null;
         this.reader = new CsvReader(text.name(), text.text(), layout.delimiter(), CELL_BYTES_MAX, layout.hasBlanks());
+        CsvReader.Row last = null;
         for (int i = 0; i < layout.rowsBefore(); i++) {
-            reader.next();
+            last = reader.next();
         }
+        this.header = layout.hasHeader() ? last : null;
     }
 
     @Override
@@ -74,9 +88,12 @@ public final class CsvSource implements Source {
 
     @Override
     public List<Loss> losses() {
-        return areColumnsChosen || layout.others().isEmpty()
-                ? List.of()
-                : List.of(new Loss(Loss.Kind.COLUMNS, "These columns were left out: " + layout.others() + "."));
+        List<Loss> losses = new ArrayList<>(repeats.losses());
+        if (!areColumnsChosen && !others.isEmpty()) {
+            String names = CsvLayout.show(List.copyOf(others.values()));
+            losses.add(new Loss(Loss.Kind.COLUMNS, "These columns were left out: " + names + "."));
+        }
+        return losses;
     }
 
     @Override
@@ -91,7 +108,9 @@ public final class CsvSource implements Source {
 
     @Override
     public void close() throws IOException {
-        text.close();
+        try (repeats) {
+            text.close();
+        }
     }
 
     @Override
@@ -102,15 +121,56 @@ public final class CsvSource implements Source {
         }
         long ordinal = next++;
         long steps = text.advance();
+        Item item;
         try {
-            return item(row, ordinal, steps);
+            item = item(row, ordinal, steps);
         } catch (TransferException e) {
             String why = text.name() + ", line " + row.line() + ": " + e.getMessage();
             return Item.unreadable(ordinal, steps, why);
         }
+        repeats.add(item, row.line());
+        noteOthers(row);
+        return item;
+    }
+
+    /** A column without a name is lost only if it has something. */
+    private void noteOthers(CsvReader.Row row) {
+        for (int i = 0; i < row.cells().size(); i++) {
+            if (!row.cells().get(i).isBlank() && !layout.columns().containsValue(i)) {
+                others.computeIfAbsent(i, place -> Integer.toString(place + 1));
+            }
+        }
+    }
+
+    /** Returns whether a row is the beginning of another file. An export writes a key with a byte order mark as it is. */
+    private boolean beginsAnotherFile(CsvReader.Row row) {
+        CsvReader.Cell first = row.cells().getFirst();
+        int length = Math.min(MARK.length, first.bytes().length);
+        if (!first.isQuoted() && Arrays.equals(first.bytes(), 0, length, MARK, 0, MARK.length)) {
+            return !layout.columns().containsKey(KEY64);
+        } else if (header == null || header.width() != row.width()) {
+            return false;
+        }
+        for (int i = 0; i < header.width(); i++) {
+            CsvReader.Cell cell = row.cells().get(i);
+            CsvReader.Cell name = header.cells().get(i);
+            if (cell.isQuoted() != name.isQuoted() || !Arrays.equals(cell.bytes(), name.bytes())) {
+                return false;
+            }
+        }
+        return true;
     }
 
     private Item item(CsvReader.Row row, long ordinal, long steps) {
+        if (beginsAnotherFile(row)) {
+            throw new TransferException("The header or a byte order mark comes again, as in joined files. Import each"
+                    + " file by itself. If this is an entry, quote its key otherwise than the header does.");
+        }
+        if (!row.hasLineEnd()
+                && row.cells().size() < layout.width()
+                && layout.columns().containsKey(VALUE64)) {
+            throw new TransferException("The file is cut off within this row. Export or copy it again.");
+        }
         if (row.width() > layout.width()) {
             throw new TransferException("There are " + row.width() + " columns instead of " + layout.width()
                     + ". Put a value that contains '" + layout.delimiter() + "' in quotation marks.");

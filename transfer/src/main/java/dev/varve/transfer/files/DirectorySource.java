@@ -4,6 +4,7 @@ import dev.varve.transfer.Prefix;
 import dev.varve.transfer.importer.Item;
 import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
+import dev.varve.transfer.text.EmptyInput;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileVisitResult;
@@ -43,6 +44,9 @@ public final class DirectorySource implements Source {
                 return FileVisitResult.CONTINUE;
             }
         });
+        if (files.isEmpty() && passedOver.losses().isEmpty()) {
+            throw EmptyInput.refusal("The directory " + directory);
+        }
         files.sort((a, b) -> Arrays.compareUnsigned(a.key(), b.key()));
         this.bytes = files.stream().mapToLong(Found::bytes).sum();
         this.fingerprint = "directory of " + files.size() + " files, " + bytes + " bytes, " + digest();

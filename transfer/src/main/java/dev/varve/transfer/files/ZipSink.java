@@ -5,6 +5,7 @@ import dev.varve.transfer.exporter.FileSink;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
 import java.util.zip.ZipEntry;
@@ -16,13 +17,27 @@ public final class ZipSink implements FileSink {
 
     static final LocalDateTime NO_TIME = LocalDateTime.of(1980, 1, 1, 0, 0);
 
+    /** The comment of a file without entries. Import refuses any other empty zip file. */
+    private static final String NO_KEYS = "varve export: no keys";
+
+    /** The length of the last record of a zip file, without its comment. */
+    private static final int END_BYTES = 22;
+
     private final PartFile file;
     private final ZipOutputStream zip;
     private final Folders folders = new Folders();
+    private boolean isEmpty = true;
+    private boolean hasRefused;
 
     public ZipSink(PartFile file) {
         this.file = file;
         this.zip = new ZipOutputStream(file, StandardCharsets.UTF_8);
+    }
+
+    /** Returns whether a file is the export of no keys. */
+    static boolean isWithoutKeys(Path file) throws IOException {
+        return Files.size(file) == END_BYTES + NO_KEYS.length()
+                && Files.readString(file, StandardCharsets.ISO_8859_1).endsWith(NO_KEYS);
     }
 
     @Override
@@ -42,7 +57,9 @@ public final class ZipSink implements FileSink {
             zip.putNextEntry(named);
             value.transferTo(zip);
             zip.closeEntry();
+            isEmpty = false;
         }
+        hasRefused |= refusal != null;
         return refusal;
     }
 
@@ -58,6 +75,9 @@ public final class ZipSink implements FileSink {
 
     @Override
     public void finish() throws IOException {
+        if (isEmpty && !hasRefused) {
+            zip.setComment(NO_KEYS);
+        }
         zip.finish();
         file.finish();
     }

@@ -4,16 +4,17 @@ import dev.varve.client.EntryJson;
 import dev.varve.client.Keys;
 import dev.varve.transfer.Prefix;
 import dev.varve.transfer.TransferException;
+import dev.varve.transfer.compare.RepeatedKeys;
 import dev.varve.transfer.importer.Item;
 import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
+import dev.varve.transfer.text.EmptyInput;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
-import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,6 +22,7 @@ import java.time.Duration;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import java.util.zip.CRC32;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
@@ -43,9 +45,6 @@ public final class ZipSource implements Source {
     /** DOS, OS/2, NTFS and VFAT. There a backslash separates the parts of a path, and cannot be in a name. */
     private static final List<Integer> BACKSLASH_SYSTEMS = List.of(0, 6, 10, 14);
 
-    /** The code page of Windows in western Europe. It has all letters of 437, the code page of the standard. */
-    private static final Charset DOS_NAMES = Charset.forName("IBM850");
-
     /** The signatures of the record that follows the directory (APPNOTE.TXT 6.3.10, 4.3.14 and 4.3.16). */
     private static final int END = 0x06054B50;
 
@@ -59,16 +58,16 @@ public final class ZipSource implements Source {
             + " unpack it, and import the directory";
     private static final String SPLIT = "it is one of several parts. Join them first ('zip -s 0 FILE --out WHOLE.zip')";
 
-    private record Found(byte[] key, ZipArchiveEntry entry) {}
+    private record Found(byte[] key, ZipArchiveEntry entry, boolean hasUtf8Name) {}
 
     private final Path file;
     private final ZipFile zip;
     private final byte[] prefix;
     private final List<Found> files = new ArrayList<>();
     private final PassedOver passedOver = new PassedOver();
+    private final RepeatedKeys repeats = new RepeatedKeys("file");
     private final String fingerprint;
     private final long bytes;
-    private int dosNames;
     private int next;
 
     /** @throws TransferException if the file is no zip file */
@@ -145,7 +144,7 @@ public final class ZipSource implements Source {
         if (entry.isUnixSymlink()) { // An entry of any other type has content, such as one that came from a pipe.
             passedOver.special(key);
         } else if (!passedOver.isOfMac(key)) {
-            files.add(new Found(Prefix.add(prefix, key), entry));
+            files.add(new Found(Prefix.add(prefix, key), entry, EntryJson.utf8(key) != null));
         }
     }
 
@@ -154,10 +153,6 @@ public final class ZipSource implements Source {
         if (entry.getExtraField(UnicodePathExtraField.UPATH_ID) instanceof UnicodePathExtraField unicode
                 && unicode.getUnicodeName().length > 0) {
             name = unicode.getUnicodeName();
-        }
-        if (EntryJson.utf8(name) == null) {
-            name = new String(name, DOS_NAMES).getBytes(StandardCharsets.UTF_8);
-            dosNames++;
         }
         if (BACKSLASH_SYSTEMS.contains(entry.getVersionMadeBy() >> Byte.SIZE) && !isExported(entry)) {
             for (int i = 0; i < name.length; i++) {
@@ -179,16 +174,20 @@ public final class ZipSource implements Source {
 
     @Override
     public List<Loss> losses() {
-        return passedOver.losses();
+        return Stream.concat(passedOver.losses().stream(), repeats.losses().stream())
+                .toList();
     }
 
     @Override
     public List<String> remarks() {
-        List<String> remarks = new ArrayList<>(passedOver.remarks());
-        if (dosNames > 0) {
-            remarks.add("Reading " + dosNames + " names in code page 850, because they are not valid UTF-8.");
+        return passedOver.remarks();
+    }
+
+    /** Throws a {@link TransferException} if there is no file, unless an export says that it had no keys. */
+    public void requireFiles() throws IOException {
+        if (files.isEmpty() && passedOver.losses().isEmpty() && !ZipSink.isWithoutKeys(file)) {
+            throw EmptyInput.refusal("The zip file " + file);
         }
-        return remarks;
     }
 
     /** Throws a {@link TransferException} if an entry cannot be read, as far as the directory tells. */
@@ -204,6 +203,12 @@ public final class ZipSource implements Source {
     }
 
     private void check(Found found) {
+        if (!found.hasUtf8Name()) { // The format does not say which code page the name has.
+            byte[] legible = new String(found.key(), StandardCharsets.UTF_8).getBytes(StandardCharsets.UTF_8);
+            throw new TransferException("The name " + Keys.show(legible) + " in " + file + " is not UTF-8, but in a"
+                    + " code page that the file does not name. Unpack it on the system that has made it, or with a"
+                    + " program that takes the code page, and import the directory.");
+        }
         int method = found.entry().getMethod();
         if (found.entry().getGeneralPurposeBit().usesEncryption()) {
             throw unreadable(found, "is encrypted");
@@ -232,13 +237,18 @@ public final class ZipSource implements Source {
         Found found = files.get(ordinal);
         CRC32C checksum = new CRC32C();
         checksum.update(found.key());
-        return new Item(
+        Item item = new Item(
                 ordinal,
                 found.key(),
                 found.entry().getSize(),
                 found.entry().getSize(),
                 (int) (checksum.getValue() ^ found.entry().getCrc()),
                 (Item.StreamedValue) () -> new Verified(found));
+        repeats.add(
+                item,
+                next,
+                found.entry().getSize() << Integer.SIZE | found.entry().getCrc());
+        return item;
     }
 
     /**
@@ -353,6 +363,8 @@ public final class ZipSource implements Source {
 
     @Override
     public void close() throws IOException {
-        zip.close();
+        try (repeats) {
+            zip.close();
+        }
     }
 }

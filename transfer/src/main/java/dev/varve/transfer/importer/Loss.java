@@ -29,6 +29,8 @@ public record Loss(Kind kind, String message) {
         LINKS,
         /** The writes that a followed Redis has lost in a restart, and that a new copy removes from the target. */
         LOST,
+        /** The earlier values of a key that a file has several times. */
+        REPEATS,
         /** The writes that a replica may have taken after a promotion, if import cannot ask or remember it. */
         REPLICAS,
         /** The effects on streams that Redis does not replicate exactly, such as those of a trim with {@code ACKED}. */

@@ -10,13 +10,17 @@ import dev.varve.transfer.Expires;
 import dev.varve.transfer.Prefix;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.Wording;
+import dev.varve.transfer.compare.RepeatedKeys;
 import dev.varve.transfer.importer.FileDeadlines;
 import dev.varve.transfer.importer.Item;
 import dev.varve.transfer.importer.Loss;
 import dev.varve.transfer.importer.Source;
+import dev.varve.transfer.text.EmptyInput;
+import dev.varve.transfer.text.EtcdFiles;
 import dev.varve.transfer.text.SourceText;
 import java.io.IOException;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -40,9 +44,11 @@ public final class JsonSource implements Source {
     private final byte[] prefix;
     private final StringPartsCheck strings = new StringPartsCheck();
     private final FileDeadlines deadlines = new FileDeadlines();
+    private final RepeatedKeys repeats = new RepeatedKeys("line");
     /** Null if these are entries of Varve. */
     private final @Nullable EtcdOutput etcd;
 
+    private boolean hasBegun;
     private boolean inArray;
     private long next;
 
@@ -53,11 +59,6 @@ public final class JsonSource implements Source {
     private byte @Nullable [] partsKey;
 
     private long lastPart;
-
-    /** The later parts that do not follow a part of their key. They are valid, but lines may have been lost. */
-    private long loneParts;
-
-    private String firstLonePart = "";
 
     /** @param emptyValues whether the output of etcdctl may lack all values */
     public JsonSource(SourceText text, byte[] prefix, boolean emptyValues) throws IOException {
@@ -84,14 +85,18 @@ public final class JsonSource implements Source {
         try {
             if (etcd != null) {
                 Entry listed = etcd.next(parser);
-                return listed == null ? null : item(listed);
+                return listed == null ? null : noted(item(listed), line());
             }
             JsonToken token = parser.nextToken();
+            if (token == null && !hasBegun) {
+                throw EmptyInput.refusal(text.name());
+            }
+            hasBegun = true;
             while (token == (inArray ? JsonToken.END_ARRAY : JsonToken.START_ARRAY)) {
                 inArray = !inArray;
                 token = parser.nextToken();
             }
-            line = parser.currentTokenLocation().getLineNr();
+            line = line();
             if (token == null) {
                 strings.requireComplete();
                 return null;
@@ -103,7 +108,7 @@ public final class JsonSource implements Source {
             }
             strings.add(entry);
         } catch (EntryJson.MalformedEntryException | IllegalArgumentException e) {
-            throw malformed(line, e.getMessage(), e);
+            throw malformed(etcd == null ? line : line(), e.getMessage(), e);
         } catch (JacksonIOException e) {
             throw new TransferException(text.name() + ": " + Wording.failure(e), e);
         } catch (JacksonException e) {
@@ -117,7 +122,16 @@ public final class JsonSource implements Source {
             case CollectionInfo _ ->
                 throw malformed(line, "the collection has no \"items\". List it with items=true, or export it", null);
         };
-        return deadlines.apply(item, expires);
+        return noted(deadlines.apply(item, expires), line);
+    }
+
+    private int line() {
+        return parser.currentTokenLocation().getLineNr();
+    }
+
+    private Item noted(Item item, int line) throws IOException {
+        repeats.add(item, line);
+        return item;
     }
 
     private boolean readsExpires(String name) {
@@ -131,11 +145,10 @@ public final class JsonSource implements Source {
     }
 
     private Item item(CollectionPart part, int line) {
-        if (part.part() > 0 && Arrays.equals(part.key(), partsKey) && part.part() != lastPart + 1) {
-            throw malformed(line, "part " + part.part() + " of a collection follows part " + lastPart, null);
-        }
-        if (part.part() > 0 && !Arrays.equals(part.key(), partsKey) && loneParts++ == 0) {
-            firstLonePart = Keys.show(part.key()) + " in line " + line;
+        if (part.part() > 0 && !(Arrays.equals(part.key(), partsKey) && part.part() == lastPart + 1)) {
+            throw new TransferException(text.name() + ", line " + line + ": part " + part.part() + " of "
+                    + Keys.show(part.key()) + " does not follow part " + (part.part() - 1) + ", so the collection would"
+                    + " be incomplete. Keep all its parts together in one file, in their order.");
         }
         partsKey = part.key();
         lastPart = part.part();
@@ -145,6 +158,7 @@ public final class JsonSource implements Source {
     }
 
     private Item item(Entry entry) {
+        partsKey = null;
         return Item.of(next++, Prefix.add(prefix, entry.key()), entry.value(), entry.ttl(), text.advance());
     }
 
@@ -155,16 +169,14 @@ public final class JsonSource implements Source {
 
     @Override
     public List<String> findings() {
-        if (loneParts > 0) {
-            return List.of(loneParts + " later parts of collections did not follow a part of their key, such as "
-                    + firstLonePart + ". They were added to what the server had.");
-        }
         return etcd == null ? deadlines.findings() : etcd.findings();
     }
 
     @Override
     public List<Loss> losses() {
-        return etcd == null ? List.of() : etcd.losses();
+        List<Loss> losses = new ArrayList<>(repeats.losses());
+        losses.addAll(etcd == null ? List.of() : etcd.losses());
+        return losses;
     }
 
     @Override
@@ -173,16 +185,19 @@ public final class JsonSource implements Source {
     }
 
     private TransferException malformed(int line, @Nullable String why, @Nullable Exception cause) {
-        String form = next > 0
+        String ofEtcd = etcd == null && next > 0 ? "" : " " + EtcdFiles.advice();
+        String form = etcd != null || next > 0
                 ? ""
                 : " Import takes JSON objects {\"key\":\"..\",\"value\":\"..\"}, one after another or in an array;"
                         + " key64 and value64 hold base64. 'varve batch' stores one object {\"KEY\":\"VALUE\",..}."
                         + " For CSV, add --format csv.";
-        return new TransferException(text.name() + ", line " + line + ": " + why + "." + form, cause);
+        return new TransferException(text.name() + ", line " + line + ": " + why + "." + form + ofEtcd, cause);
     }
 
     @Override
     public void close() throws IOException {
-        text.close();
+        try (repeats) {
+            text.close();
+        }
     }
 }

@@ -16,13 +16,15 @@ import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.ObjectWriteContext;
 
-/** One JSON object a line, each line whole. */
+/** One JSON object a line, each line whole. Without any, it writes {@code []}, since import refuses an empty file. */
 public final class NdjsonSink implements Sink {
 
     private final @Nullable PartFile file;
     private final JsonGenerator generator;
     /** Stays true when writing fails: nobody knows then how much of what was in buffers came through. */
     private boolean writing;
+
+    private boolean isEmpty = true;
 
     /** All parts of a key get the deadline of its first one. */
     private @Nullable String partsExpire;
@@ -81,6 +83,7 @@ public final class NdjsonSink implements Sink {
 
     private void writeLine(Listed listed, @Nullable String expires) {
         writing = true;
+        isEmpty = false;
         generator.writeStartObject();
         if (listed instanceof Entry entry && isShorterInBase64(entry.value())) {
             writeBase64(entry);
@@ -133,6 +136,9 @@ public final class NdjsonSink implements Sink {
     @Override
     public void finish() throws IOException {
         writing = true;
+        if (isEmpty) {
+            generator.writeRaw("[]\n");
+        }
         generator.flush();
         if (file != null) {
             file.finish();

@@ -40,9 +40,13 @@ public final class SourceText implements AutoCloseable {
     private SourceText(String name, InputStream in, String state, long size) throws IOException {
         this.name = name;
         this.in = new CountedInput(in);
-        this.text = new BufferedInputStream(new TextInput(name, Unpacked.open(name, this.in)), HEAD_BYTES);
+        this.text = new BufferedInputStream(decoded(name, this.in), HEAD_BYTES);
         this.state = state;
         this.size = size;
+    }
+
+    private static InputStream decoded(String name, InputStream in) throws IOException {
+        return new TextInput(name, EtcdFiles.refuseSnapshot(name, Unpacked.open(name, in)));
     }
 
     /**
@@ -54,7 +58,7 @@ public final class SourceText implements AutoCloseable {
     public static SourceText file(Path file, LongConsumer checked) throws IOException {
         String name = file.toString();
         CountedInput in = new CountedInput(Files.newInputStream(file));
-        try (InputStream text = new TextInput(name, Unpacked.open(name, in))) {
+        try (InputStream text = decoded(name, in)) {
             byte[] buffer = new byte[HEAD_BYTES];
             for (long before = 0; text.read(buffer) >= 0; before = in.count()) {
                 checked.accept(in.count() - before);

@@ -123,10 +123,17 @@ class ZipSourceTest {
     }
 
     @Test
-    void namesInTheCodePageOfDosAreRead() throws IOException {
-        ZipSource source = open(zip(Charset.forName("IBM437"), "plain", "München/grüße"));
-        assertThat(source.remarks()).first().asString().contains("1 names in code page 850");
-        assertThat(read(source)).containsOnlyKeys("plain", "München/grüße");
+    void aNameThatIsNotUtf8IsRefused() throws IOException {
+        try (ZipSource source = open(zip(Charset.forName("IBM437"), "plain", "München/grüße"))) {
+            assertThatThrownBy(source::check)
+                    .isInstanceOf(TransferException.class)
+                    .hasMessageContainingAll("nchen/gr", "not UTF-8");
+            assertThat(Objects.requireNonNull(source.next()).value().read())
+                    .asString()
+                    .isEqualTo("plain");
+            assertThatThrownBy(Objects.requireNonNull(source.next()).value()::read)
+                    .hasMessageContaining("not UTF-8");
+        }
     }
 
     @Test
