@@ -101,6 +101,11 @@ class Server {
     return secret;
   }
 
+  /** Replaces the rights of a user, also those of the last administrator. */
+  setRights(name, rights, options) {
+    return this.call('PUT', `/v1/users/${name}?force=true`, { body: { rights }, ...options });
+  }
+
   /** Returns the node that leads now. */
   leader() {
     return eventually(async () => {

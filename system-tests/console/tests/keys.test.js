@@ -11,6 +11,13 @@ const shows = (page, text) => eventually(async () =>
 const timeLeft = async (server, key) =>
   Number((await server.call('GET', `/v1/key?key=${escaped(key)}`)).headers['varve-expires-in'] ?? 0);
 
+/** Does something that sends a put, and returns when the dialog has shown its refusal. */
+async function refused(page, act) {
+  const [answer] = await Promise.all([page.waitForResponse((each) => each.request().method() === 'PUT'), act()]);
+  assert.equal(answer.status(), 412);
+  await page.locator('dialog fieldset:enabled').getByRole('button', { name: 'Replace' }).waitFor();
+}
+
 const HOUR_MS = 3600_000;
 
 test.both('creates, edits, expires and deletes a key', async ({ server, open }) => {
@@ -56,7 +63,8 @@ test.both('a conflict shows both versions, and saves nothing', async ({ server, 
   assert.equal(await dialog.getByLabel('Value').inputValue(), 'mine');
   assert.equal(String(await server.get('city')), 'theirs');
   if (!server.secret) await assertAccessible(page);
-  await submit(dialog, 'Save');
+  await refused(page, () => press(dialog, 'Save'));
+  await submit(dialog, 'Replace');
   assert.equal(String(await server.get('city')), 'mine');
   assert.equal(Math.round(await timeLeft(server, 'city') / HOUR_MS), 3);
 
@@ -93,6 +101,21 @@ test.both('deletes a prefix after showing the count', async ({ server, open }) =
 
   await lists(page, ['tmp2']);
   assert.equal(await page.getByRole('button', { name: 'Delete prefix' }).count(), 0, 'not for all keys');
+});
+
+test('Delete prefix asks again if keys were added after its count', async ({ server, open }) => {
+  await server.put('tmp/a', '1');
+  const dialog = await openDialog(await open('#/keys?prefix=tmp/'), 'Delete prefix');
+  await dialog.getByText('1 key will be deleted').waitFor();
+  for (const [key, count] of [['tmp/b', 2], ['tmp/c', 3]]) {
+    await server.put(key, '1');
+    await press(dialog, 'Delete');
+    await dialog.getByText(`The prefix has ${count} keys now`).waitFor();
+  }
+  assert.equal(String(await server.get('tmp/a')), '1');
+
+  await submit(dialog, 'Delete anyway');
+  assert.equal(await server.get('tmp/c'), null);
 });
 
 test('does not offer to delete a prefix that ends within the number of a database', async ({ server, open }) => {
@@ -291,4 +314,139 @@ test('the search says how to find a key whose text looks like an escape', async 
   assert.equal(await hint.isVisible(), true);
   await page.getByLabel('Search by prefix').fill('a\\x5cx41');
   await lists(page, ['a\\x41']);
+});
+
+test('New key replaces an existing key only by the button Replace', async ({ server, open }) => {
+  await server.put('city', 'Turku');
+  await server.redis('SADD', 'set', 'x');
+  const page = await open('#/keys');
+  for (const key of ['city', 'set']) {
+    const dialog = await openDialog(page, 'New key');
+    await dialog.getByLabel('Key', { exact: true }).fill(key);
+    for (let i = 0; i < 3; i++) await refused(page, () => page.keyboard.press('Enter'));
+    await dialog.getByText('This key exists').waitFor();
+    if (key === 'city') {
+      assert.equal(String(await server.get(key)), 'Turku');
+      await server.put(key, 'Oulu');
+      await refused(page, () => press(dialog, 'Replace'));
+      assert.equal(await dialog.getByRole('group', { name: 'Stored version' }).textContent(), 'Oulu');
+      await refused(page, () => page.keyboard.press('Enter'));
+    }
+    await dialog.getByRole('textbox', { name: 'Value' }).fill('new');
+    await submit(dialog, 'Replace');
+    assert.equal(String(await server.get(key)), 'new');
+  }
+});
+
+test('Set expiry has the present expiry in its field, and Enter keeps it', async ({ server, open }) => {
+  await server.put('string', 'x', { ttl: '60h' });
+  await server.redisAll([['SADD', 'set', 'x'], ['EXPIRE', 'set', 90 * 60]]);
+  const page = await open('#/keys');
+  for (const [key, text] of [['string', '60h'], ['set', '90m']]) {
+    const deadline = await server.redis('PEXPIRETIME', key);
+    await follow(page, key);
+    await page.getByRole('heading', { name: key, exact: true }).waitFor();
+    let dialog = await openDialog(page, 'Set expiry');
+    assert.equal(await dialog.getByLabel('Expires in').inputValue(), text);
+    await page.keyboard.press('Enter');
+    await page.locator('dialog').waitFor({ state: 'detached' });
+    assert.equal(await server.redis('PEXPIRETIME', key), deadline);
+
+    dialog = await openDialog(page, 'Set expiry');
+    await page.keyboard.type('7d');
+    await submit(dialog, 'Set expiry');
+    assert.equal(Math.round(await server.redis('PTTL', key) / HOUR_MS), 7 * 24);
+  }
+});
+
+test('an expiry is shown in two units, and as a point in time', async ({ server, open }) => {
+  await server.put('near', 'x', { ttl: '60h' });
+  await server.put('far', 'x', { ttl: '100000000d' });
+  const page = await open('#/keys?key=near');
+  const fact = (name) => page.locator('dt', { hasText: name }).locator('+ dd');
+  assert.equal(await fact('Time left').textContent(), '2\xa0d 12\xa0h');
+  const shown = Date.parse(`${await fact('Expires at').textContent()}Z`);
+  assert.equal(Math.round(Math.abs(shown - await server.redis('PEXPIRETIME', 'near')) / HOUR_MS), 0);
+  await follow(page, 'far');
+  await fact('Time left').getByText(/^100,000,000\sd$/).waitFor();
+  assert.equal(await fact('Expires at').count(), 0);
+
+  const texts = await page.evaluate(async (hour) => {
+    const { duration, relative, timeLeft: left } = await import('./lib/format.js');
+    return [left(45_000), left(90_000), left(hour - 100), left(1.5 * hour), left(24 * hour - 1000),
+      relative(Date.now() + 60 * hour), duration(60 * hour), duration(2.5 * hour)].join().replaceAll('\xa0', ' ');
+  }, HOUR_MS);
+  assert.equal(texts, '45 s,1 min 30 s,1 h,1 h 30 min,1 d,in 2 d 12 h,2.5 d,2.5 h');
+});
+
+test('Delete prefix takes the prefix of the search field, also just after an edit', async ({ server, open }) => {
+  await server.putAll({ 'app/a': '1', 'app/tmp/a': '2' });
+  const page = await open('#/keys?prefix=app/');
+  await lists(page, ['a', 'tmp/']);
+  /** Types and clicks in one step, so no timer runs between the two. */
+  const typeAndDelete = (text) => page.getByLabel('Search by prefix').evaluate((field, value) => {
+    field.value = value;
+    field.dispatchEvent(new Event('input'));
+    const button = [...document.querySelectorAll('button')].find((each) => each.textContent === 'Delete prefix');
+    button?.click();
+    return !!button;
+  }, text);
+
+  assert.equal(await typeAndDelete(''), false);
+  await typeAndDelete('app/tmp/');
+  await page.getByText('All keys that begin with app/tmp/').waitFor();
+  await page.getByText('1 key will be deleted').waitFor();
+  await submit(page.getByRole('dialog'), 'Delete');
+  await lists(page, ['a']);
+});
+
+test('each page of a collection has its position and Previous, and begins at the top', async ({ server, open }) => {
+  const numbers = Array.from({ length: 170 }, (_, i) => i + 1);
+  await server.redisAll([
+    ['RPUSH', 'list', ...numbers], ['SADD', 'set', ...numbers], ['HSET', 'hash', ...numbers.flatMap((i) => [i, i])],
+    ['ZADD', 'zset', ...numbers.flatMap((i) => [i, i])], ...numbers.map((i) => ['XADD', 'stream', `${i}-0`, 'n', i]),
+  ]);
+  const page = await open('#/keys');
+  const members = page.getByRole('table', { name: 'Members' });
+  const ranges = ['1 to 50', '51 to 100', '101 to 150', '151 to 170'];
+  async function arrive(number) {
+    const position = page.getByText(`Items ${ranges[number]} of 170`);
+    const { y } = await position.boundingBox();
+    assert.ok(y >= 0 && y < page.viewportSize().height, `the position is at ${y} px`);
+    return members.textContent();
+  }
+
+  for (const key of ['list', 'set', 'hash', 'zset', 'stream']) {
+    await follow(page, key);
+    await page.getByRole('heading', { name: key, exact: true }).waitFor();
+    const pages = [await arrive(0)];
+    for (const number of [1, 2, 3]) {
+      await follow(page, 'Next items');
+      pages.push(await arrive(number));
+    }
+    if (key === 'list') await page.reload();
+    for (const number of [2, 1, 0]) {
+      await follow(page, 'Previous items');
+      assert.equal(await arrive(number), pages[number], key);
+    }
+    assert.equal(await page.getByRole('link', { name: 'Previous items' }).count(), 0);
+  }
+});
+
+test('the tree goes to its previous page, and begins each page at the top', async ({ server, open }) => {
+  const keys = Array.from({ length: 350 }, (_, i) => `k${1000 + i}${i % 2 ? '/' : ''}`);
+  await server.putAll(keys.map((key) => [key, '']));
+  const page = await open('#/keys', { width: 400 });
+  async function arrive(number) {
+    await lists(page, keys.slice(100 * number, 100 * number + 100));
+    assert.ok((await page.getByRole('navigation', { name: 'Folders' }).boundingBox()).y > -1);
+  }
+  for (const number of [1, 2, 3]) {
+    await follow(page, 'Next');
+    await arrive(number);
+  }
+  for (const number of [2, 1, 0]) {
+    await press(page, 'Previous');
+    await arrive(number);
+  }
 });

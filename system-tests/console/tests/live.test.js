@@ -1,7 +1,8 @@
 // The page Live.
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { press } from '../harness/actions.js';
-import { assertAccessible, eventually, test } from '../harness/index.js';
+import { assertAccessible, eventually, logIn, startServer, test } from '../harness/index.js';
 
 /** The kind and the key of each row, the oldest first. */
 const rows = (page) => page.locator('tbody tr')
@@ -125,4 +126,80 @@ test('a long key takes only a few lines in Live and in Storage', async ({ server
   assert.ok(await height('Changes') < 100);
   await page.getByRole('link', { name: 'Storage' }).click();
   assert.ok(await height('Space by prefix') < 100);
+});
+
+test('after a gap, Live goes on at the oldest change of the log', async ({ open, atEnd }) => {
+  const server = await startServer(['--log-retention-bytes', '64MiB']);
+  atEnd(() => server.stop());
+  const page = await open('#/live?prefix=app/', { node: server.nodes[0] });
+  await state(page, 'Watching');
+  const first = (await server.put('app/before', '1')).headers['varve-revision'];
+  await lists(page, ['put app/before']);
+  await press(page, 'Pause');
+  await server.put('app/lost', '1');
+  const filler = randomBytes(4 << 20);
+  await eventually(async () => {
+    for (let i = 0; i < 4; i++) await server.put('filler', filler);
+    const answer = await fetch(`${server.url}/v1/watch?prefix=app/&after=${first}`);
+    await answer.body.cancel();
+    return answer.status === 410;
+  });
+  await server.put('app/kept', '1');
+
+  await press(page, 'Resume');
+
+  await lists(page, ['put app/before', 'put app/kept']);
+  await page.getByText(/Changes before .* are missing/).waitFor();
+});
+
+test('Live goes on at the oldest revision when an open watch ends as compacted', async ({ server, open }) => {
+  const page = await open('#/live');
+  await state(page, 'Watching');
+  await press(page, 'Pause');
+  const oldest = (await server.put('lost', '1')).headers['varve-revision'];
+  await server.put('kept', '1');
+  const body = `${JSON.stringify({ end: { code: 'compacted', oldest } })}\n`;
+  await page.route(/v1\/watch/, (route) => route.fulfill({ body }), { times: 1 });
+
+  await press(page, 'Resume');
+
+  await lists(page, ['put kept']);
+  await page.getByText(/Changes before .* are missing/).waitFor();
+});
+
+test('Live keeps its rows while a key is open, but not for the next user', async ({ server, open }) => {
+  const page = await open('#/live');
+  await state(page, 'Watching');
+  const keys = Array.from({ length: 80 }, (_, i) => `k${100 + i}`);
+  await server.putAll(keys.map((key) => [key, '1']));
+  const link = page.getByRole('link', { name: 'k105' });
+  await link.scrollIntoViewIfNeeded();
+  const { y } = await link.boundingBox();
+  await link.click();
+  await page.getByRole('heading', { name: 'k105' }).waitFor();
+  await page.goBack();
+  assert.equal((await link.boundingBox()).y, y);
+
+  await link.click();
+  await page.getByRole('heading', { name: 'k105' }).waitFor();
+  await server.put('meanwhile', '1');
+  await page.goBack();
+  await lists(page, [...keys, 'meanwhile'].map((key) => `put ${key}`));
+
+  await logIn(page, await server.addUser('app', [{ read: '' }]));
+  await state(page, 'Watching');
+  await lists(page, []);
+});
+
+test('a narrower or mistyped filter of Live loses no matching row', async ({ server, open }) => {
+  const page = await open('#/live?filter=rare');
+  await state(page, 'Watching');
+  await server.putAll({ 'rare/a': '1', 'rare/b': '1' });
+  await server.putAll(Array.from({ length: 1000 }, (_, i) => [`flood/${i}`, 'x']));
+  await page.getByText('1,002 changes received').waitFor();
+
+  for (const [filter, keys] of [['rare/a', ['a']], ['rare/ax', []], ['rare', ['a', 'b']]]) {
+    await page.getByLabel('Filter').fill(filter);
+    await lists(page, keys.map((key) => `put rare/${key}`));
+  }
 });

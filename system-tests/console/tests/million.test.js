@@ -19,7 +19,8 @@ test('each step in a tree of a million keys takes one or two requests', async ({
     requests = [];
     await step(page, label, first);
 
-    const paths = [...new Set(requests.map(String))].filter((url) => url !== refresh).map((u) => new URL(u).pathname);
+    const paths = [...new Set(requests.map(String))].filter((url) => url !== refresh).map((u) => new URL(u).pathname)
+      .filter((path) => path !== '/v1/whoami'); // The frame checks the rights now and then.
     assert.match(paths.join(' '), /^\/v1\/keys( \/v1\/admin\/usage)?$/, name);
     assert.equal(await page.getByRole('table', { name: 'Keys' }).getByRole('link').count(), 100, name);
   }

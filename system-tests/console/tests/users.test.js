@@ -1,7 +1,7 @@
 // The page Users.
 import assert from 'node:assert/strict';
 import { openDialog, paste, press, submit } from '../harness/actions.js';
-import { ADMIN, assertAccessible, eventually, test } from '../harness/index.js';
+import { ADMIN, assertAccessible, eventually, logIn, test } from '../harness/index.js';
 
 const whoami = async (server, secret) => (await server.request('GET', '/v1/whoami', { secret })).status;
 const rightRow = (page, name) => page.getByRole('table', { name: 'Rights' }).getByRole('row', { name });
@@ -78,11 +78,33 @@ test.cluster('Users keeps the last administrator, and names its right to others'
   const dialog = await openDialog(page, 'Remove user');
   await dialog.getByText('You are this user.').waitFor();
   await press(dialog, 'Remove');
-  await dialog.locator('.note.bad').waitFor();
+  await dialog.getByText('Nothing was changed. Give another user the right admin and a secret first.').waitFor();
   assert.equal(await whoami(server, server.secret), 200);
 
   const other = await open('#/users', { secret: await server.addUser('app', [{ monitor: true }]) });
   await other.getByText('This page needs the right admin').waitFor();
+});
+
+test('a server without users needs no secret, and its first user gets one', async ({ server, open }) => {
+  const page = await open('#/users');
+  await press(page, 'Log in');
+  for (const text of ['anything', 'zwei Wörter']) {
+    await page.getByLabel('Secret', { exact: true }).fill(text);
+    const answer = page.waitForResponse((each) => 'authorization' in each.request().headers());
+    await page.keyboard.press('Enter');
+    await answer;
+    await page.getByText('This server needs no secret.').waitFor();
+  }
+  assert.equal(await page.evaluate(() => sessionStorage.length), 0);
+
+  // The secret of a removed user is ignored in the same way.
+  await logIn(page, await server.addUser('former', [{ admin: true }]));
+  await server.call('DELETE', '/v1/users/former');
+  await page.getByRole('button', { name: 'Log out' }).waitFor({ state: 'detached' });
+  const dialog = await openDialog(page, 'Add user');
+  await dialog.getByLabel('Name').fill('app');
+  await press(dialog, 'Add user');
+  assert.equal(await whoami(server, await takeSecret(page)), 200);
 });
 
 for (const [program, add] of [['curl', test.cluster], ['varve', test]]) {

@@ -18,16 +18,28 @@ const PAGES = TITLES.map((title) => {
   return { title, name, module };
 });
 
+/** How often an open tab asks for the rights of its user. */
+const RIGHTS_MS = 5000;
+
 let leave = new AbortController();
 /** @type {View | undefined} */
 let view;
 let known = false;
+/** Whether this tab has last worked without a secret. */
+let wasOpen = false;
+/** The options of `open` that outlast a change of rights. @type {{login?: boolean, reason?: string}} */
+let shown = {};
+let checkRights = () => {};
 
-/** @param {{login?: boolean, reason?: string, focus?: boolean}} [options] */
-function open({ login, reason, focus } = {}) {
+/**
+ * Starts the page of the address. `changed` starts it again with other rights, and leaves an open dialog alone.
+ * @param {{login?: boolean, reason?: string, focus?: boolean, changed?: boolean}} [options]
+ */
+function open({ login, reason, focus, changed } = {}) {
   leave.abort();
   leave = new AbortController();
-  dismissDialogs();
+  shown = { login, reason };
+  if (!changed) dismissDialogs();
   const page = PAGES.find(({ name }) => name === address().page) ?? PAGES[0];
   const current = view = new View(page.name, leave.signal);
   const title = h('h1', { tabindex: -1 }, page.title);
@@ -37,20 +49,25 @@ function open({ login, reason, focus } = {}) {
   if (focus) title.focus();
   current.poll(async () => {
     // Known rights are enough to start, so a page also opens on a node that has no leader.
-    const asked = identify(current.signal);
-    if (known) asked.catch(() => {});
-    else await asked;
-    known = true;
+    const first = !known;
+    if (first) await identify(current.signal);
     const module = await page.module;
     if (current.signal.aborted) return;
+    known = true;
+    const nobody = !secret() && !user.rights.length;
+    if (!nobody) wasOpen = !secret();
+    // Without rights, each check counts as a forbidden request. So only a tab that has lost its rights repeats it.
+    const pause = nobody && !wasOpen ? 0 : RIGHTS_MS;
+    if (pause || !first) checkRights = current.poll(() => identify(current.signal).catch(() => {}), pause);
     render(byId('user'), secret()
       ? [h('span', 'muted', toBytes(user.name)), button('Log out', () => logIn(null), 'small')]
-      : user.rights.length > 0 && button('Log in', () => open({ login: true }), 'small'));
+      : !nobody && button('Log in', () => open({ login: true }), 'small'));
     const missing = module?.right && !may(module.right) && needs(module.right);
-    if (login || (!secret() && !user.rights.length)) {
+    if (login || nobody) {
+      if (nobody && wasOpen) current.root.append(missing || needs('read'));
       current.root.append(loginForm(reason));
       current.root.querySelector('input')?.focus();
-    } else if (missing && !address().page) location.replace(href('keys'));
+    } else if (missing && !address().page && !changed) location.replace(href('keys'));
     else if (missing) current.root.append(missing);
     else if (module) await module.show(current);
     else current.root.append(note('bad', 'This page could not be loaded. Reload the console.'));
@@ -73,6 +90,8 @@ events.addEventListener('user', () => {
   known = false;
   open({ focus: true });
 });
+events.addEventListener('rights', () => known && open({ ...shown, changed: true }));
+events.addEventListener('forbidden', () => checkRights());
 events.addEventListener('refused', () => {
   setSecret(null);
   known = false;

@@ -6,7 +6,10 @@ import { percentEncode } from './bytes.js';
 /** The address of the server, with the path of a proxy. */
 export const base = new URL('..', location.href).href;
 
-/** Emits `offline` and `online` with each request, and `refused` if the server rejects the secret. */
+/**
+ * Emits `offline` and `online` with each request, `refused` if the server rejects the secret, and `forbidden` if a
+ * request lacks a right.
+ */
 export const events = new EventTarget();
 
 const SECRET = `varve-secret ${base}`;
@@ -68,6 +71,9 @@ async function exchange(call, read) {
     events.dispatchEvent(new Event('online'));
     if (response.ok) return await read(response);
     if (response.status === 401 && token && token === secret()) events.dispatchEvent(new Event('refused'));
+    else if ([401, 403].includes(response.status) && call.path !== 'v1/whoami') {
+      events.dispatchEvent(new Event('forbidden'));
+    }
     throw new ApiError(response.status, problem, response.headers);
   } catch (error) {
     throw error instanceof ApiError ? error : unanswered(call);

@@ -23,7 +23,22 @@ export function duration(ms) {
   /** @type {[number, number, string][]} */
   const units = [[1728e5, 864e5, 'd'], [72e5, 36e5, 'h'], [12e4, 6e4, 'min'], [1e3, 1e3, 's']];
   const [, length, unit] = units.find(([from]) => ms >= from) ?? [0, 1, 'ms'];
-  return `${length > 1e3 ? count(ms / length) : decimal(ms / length)}\xa0${unit}`;
+  const n = ms / length;
+  return `${length === 6e4 || (length > 6e4 && n >= 10) ? count(n) : decimal(n)}\xa0${unit}`;
+}
+
+/** @type {[number, string][]} The units of an expiry, with their milliseconds. */
+export const TIME_UNITS = [[864e5, 'd'], [36e5, 'h'], [6e4, 'min'], [1e3, 's']];
+
+/** The time until a deadline in two units, such as "2 d 12 h". @param {number} ms */
+export function timeLeft(ms) {
+  if (ms < 6e4) return duration(ms);
+  const largest = (/** @type {number} */ time) => TIME_UNITS.findIndex(([length]) => time >= length);
+  const [step] = TIME_UNITS[largest(ms) + 1];
+  const rounded = Math.round(ms / step) * step;
+  const [[length, unit], [part, partUnit]] = TIME_UNITS.slice(largest(rounded));
+  const rest = Math.round(rounded % length / part);
+  return `${count(Math.floor(rounded / length))}\xa0${unit}${rest ? ` ${rest}\xa0${partUnit}` : ''}`;
 }
 
 /** @param {number} share from 0 to 1 */
@@ -48,5 +63,5 @@ export function zone() {
 /** Such as "5 min ago" or "in 3 d". @param {string | number} time */
 export function relative(time) {
   const ms = Math.round((Date.now() - new Date(time).getTime()) / 1000) * 1000;
-  return ms === 0 ? 'now' : ms > 0 ? `${duration(ms)} ago` : `in ${duration(-ms)}`;
+  return ms === 0 ? 'now' : ms > 0 ? `${duration(ms)} ago` : `in ${timeLeft(-ms)}`;
 }

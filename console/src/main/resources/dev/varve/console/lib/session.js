@@ -7,14 +7,23 @@ import { field, note, problem } from './ui.js';
 /** @type {{name: string, rights: {read?: string, write?: string, monitor?: boolean, admin?: boolean}[]}} */
 export let user = { name: 'anonymous', rights: [] };
 
-/** Asks the server for the user of the secret. @param {AbortSignal} signal */
+let [asked, answered] = [0, 0];
+
+/** Asks the server for the user of the secret. Emits `rights` if that user has changed. @param {AbortSignal} signal */
 export async function identify(signal) {
-  try {
-    user = await json({ path: 'v1/whoami', signal });
-  } catch (error) {
-    if (!(error instanceof ApiError) || error.status !== 401) throw error;
-    user = { name: 'anonymous', rights: [] };
-  }
+  const [number, token] = [++asked, secret()];
+  const found = await json({ path: 'v1/whoami', signal }).catch((error) => {
+    if (error.status !== 401) throw error;
+    return { name: 'anonymous', rights: [] };
+  });
+  if (number < answered || token !== secret()) return;
+  answered = number;
+  // A server without users ignores a secret, but would refuse it as soon as it has one.
+  const ignored = token && found.name === 'anonymous';
+  if (ignored) setSecret(null);
+  const changed = ignored || JSON.stringify(found) !== JSON.stringify(user);
+  user = found;
+  if (changed) events.dispatchEvent(new Event('rights'));
 }
 
 /** The prefixes that the user may read or write. @param {'read' | 'write'} right */
@@ -48,9 +57,10 @@ export function loginForm(reason) {
     event.preventDefault();
     const value = input.value.trim();
     try {
-      if (!/^[!-~]+$/.test(value)) throw new ApiError(401, {});
-      await json({ path: 'v1/whoami', headers: { Authorization: `Bearer ${value}` } });
-      logIn(value);
+      const token = /^[!-~]+$/.test(value) ? value : 'invalid'; // A header cannot hold other characters.
+      const { name } = await json({ path: 'v1/whoami', headers: { Authorization: `Bearer ${token}` } });
+      if (name !== 'anonymous') logIn(value);
+      else render(result, note('', 'This server needs no secret. It has no users, so it ignores every secret.'));
     } catch (error) {
       const wrong = error instanceof ApiError && error.status === 401;
       render(result, wrong ? note('bad', 'The secret is not valid.') : problem(error));

@@ -149,7 +149,7 @@ export function dialog({ title, body, action, submit, close = submit ? 'Cancel' 
       wait(false);
       render(result, problem(error));
     }
-    focused.focus();
+    if (focused.localName !== 'button') focused.focus(); // A second Enter must not press a button such as Replace.
     result.scrollIntoView({ block: 'nearest' });
     refresh();
   }

@@ -61,7 +61,7 @@ export class View {
 
   /**
    * Runs a task now, and then every `ms` while the tab is visible. Errors appear above the content, which stays. The
-   * task is repeated after an outage, but not after a refusal.
+   * task is repeated after an outage and while a right is missing, but not after another refusal.
    * @param {(working: () => void) => Promise<unknown>} task a long one calls `working` to remove its last error
    * @param {number | (() => number)} [ms] 0 for a task that has to succeed only once
    * @returns {() => void} runs the task again at once; runs never overlap
@@ -93,7 +93,7 @@ export class View {
         const status = error instanceof ApiError ? error.status : 400;
         if (status) show(problem(error));
         if (!(error instanceof ApiError)) reportError(error);
-        pause = status && status < 500 && status !== 429 ? 0 : 2000;
+        pause = status && status < 500 && ![401, 403, 429].includes(status) ? 0 : 2000;
       }
       running = false;
       if (due || pause) timer = setTimeout(run, due ? 0 : pause);

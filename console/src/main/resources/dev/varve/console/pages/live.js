@@ -1,28 +1,18 @@
 // The page Live: the latest changes under a prefix. It resumes at its last revision.
-import { TYPES } from './keys/collection.js';
 import { textOf } from './keys/formats.js';
 import {
-  ApiError, NONE, badge, button, count, dateTime, empty, escaped, field, foldedCommands, h, href, may, member, needs,
-  note, plural, prefixWords, prefixes, region, render, send, size, some, table, toBytes,
+  ApiError, badge, button, count, dateTime, empty, field, foldedCommands, h, href, may, needs, note, plural,
+  prefixWords, prefixes, region, render, send, size, some, table, toBytes, user,
 } from './keys/frame.js';
 import { keyInput, same, typed, untyped } from './keys/notation.js';
+import { Feed } from './live/feed.js';
 import { watch } from './live/watch.js';
 
-const ROWS = 200;
-
-/** @param {Record<string, any>} change @param {number} number @returns {Change} */
-function rowOf(change, number) {
-  const [[kind, body]] = Object.entries(change);
-  const key = member(body, 'key') ?? member(body, 'start') ?? NONE;
-  const value = member(body, 'value');
-  const large = body.type === 'string';
-  const [type, item] = TYPES[body.type] ?? [];
-  const end = kind === 'deleteRange' && (member(body, 'end') ?? 'the last key');
-  const detail = value?.slice(0, 80)
-    ?? (end ? `up to ${escaped(end)}` : large ? 'large string' : type ? `${type}, ${plural(body.size, item)}` : '');
-  const text = (body.key ?? escaped(key)).toLowerCase();
-  return { number, time: Date.now(), kind, key, text, detail, bytes: large ? body.size : value?.length };
-}
+/**
+ * What the page had when it was left. `home` is the prefix of an address without one.
+ * @type {{user: string, home: Bytes, feed: Feed, scrollY: number} | undefined}
+ */
+let left;
 
 /** @param {Change} row */
 function preview({ detail, bytes = 0 }) {
@@ -47,24 +37,22 @@ const changes = (rows) => table('Changes', [
 export function show(view) {
   const own = prefixes('read');
   if (!own.length) return view.root.append(needs('read'));
-  const prefixOf = () => view.bytes('prefix') ?? toBytes(may('read') ? '' : own[0]);
-  let prefix = prefixOf();
-  let filter = view.text('filter');
-  /** @type {Change[]} The newest last. */
-  let all = [];
-  /** @type {Change[]} A flood of other keys does not displace these. */
-  let matching = [];
-  /** @type {string | undefined} */
-  let revision;
-  let [total, gap, drawing] = [0, 0, 0];
-  let [paused, connected] = [false, false];
+  const last = left?.user === user.name ? left : undefined;
+  const home = last?.home ?? toBytes(may('read') ? '' : own[0]);
+  const prefixOf = () => view.bytes('prefix') ?? home;
+  let feed = last && same(last.feed.prefix, prefixOf()) ? last.feed : new Feed(prefixOf());
+  feed.setFilter(view.text('filter'));
+  const { name } = user;
+  view.signal.addEventListener('abort', () => { left = { user: name, home, feed, scrollY }; });
+  let drawing = 0;
+  let connected = false;
   /** False after a refusal: during an upgrade, a gateway may choose a node that lacks `large=size`. */
   let sizes = true;
   let connection = new AbortController();
 
-  const prefixField = keyInput({ value: typed(prefix), placeholder: 'all keys' });
+  const prefixField = keyInput({ value: typed(feed.prefix), placeholder: 'all keys' });
   const filterField = keyInput({
-    type: 'search', value: filter, placeholder: 'part of a key',
+    type: 'search', value: feed.filter, placeholder: 'part of a key',
     oninput: () => view.go({ filter: filterField.value || null }, true),
   });
   /** @param {Event} event */
@@ -76,24 +64,21 @@ export function show(view) {
   view.root.append(h('form', { class: 'row bottom', onsubmit }, field('Prefix', prefixField),
     h('button', null, 'Watch'), h('span', 'grow'), field('Filter', filterField)), content);
 
-  /** @param {Change} row */
-  const matches = (row) => row.kind === 'deleteRange' || row.text.includes(filter.toLowerCase());
-
   function draw() {
     clearTimeout(drawing);
     drawing = 0;
-    const rows = matching.slice(-ROWS).reverse();
+    const { prefix, rows, total, gap, paused, filter } = feed;
     const allowed = may('read', prefix);
     render(view.tools, allowed && [h('span', { role: 'status' },
       paused ? badge('', 'Paused') : connected ? badge('good', 'Watching') : badge('warn', 'Connecting')),
     button(paused ? 'Resume' : 'Pause', () => {
-      paused = !paused;
+      feed.paused = !feed.paused;
       restart();
     })]);
     render(content,
       !may('read') && h('p', 'row', 'Your prefixes:',
         own.map((each) => h('a', { class: 'mono', href: view.href({ prefix: each }) }, toBytes(each)))),
-      gap > 0 && note('warn', `Changes before ${dateTime(gap)} are missing: the log no longer had them.`),
+      gap > 0 && note('warn', `Changes before ${dateTime(gap)} are missing where the log no longer had them.`),
       !allowed ? needs('read', 'This prefix') : [
         total > 0 && h('small', null, `${plural(total, 'change')} received.`,
           rows.length < total && ` The latest ${count(rows.length)}${filter && ' that match'} are shown.`),
@@ -104,27 +89,15 @@ export function show(view) {
         })]);
   }
 
-  function lost() {
-    revision = undefined;
-    gap = Date.now();
-  }
-
   /** @param {any[]} lines */
   function receive(lines) {
     connected = true;
-    for (const line of lines) {
-      revision = line.revision ?? revision;
-      if (line.end?.code === 'compacted') lost();
-      for (const change of line.changes ?? []) {
-        const row = rowOf(change, ++total);
-        if (all.push(row) > 2 * ROWS) all = all.slice(-ROWS);
-        if (matches(row) && matching.push(row) > 2 * ROWS) matching = matching.slice(-ROWS);
-      }
-    }
+    for (const line of lines) feed.add(line);
     drawing ||= setTimeout(draw, 250);
   }
 
   const again = view.poll(async (working) => {
+    const { prefix, paused, revision, gap } = feed;
     if (paused || !may('read', prefix)) return send({ path: 'livez', signal: view.signal }); // Notices a dead node.
     connection = new AbortController();
     const signal = AbortSignal.any([view.signal, connection.signal]);
@@ -134,14 +107,17 @@ export function show(view) {
       return await watch(query, signal, working, receive);
     } catch (error) {
       if (signal.aborted) return null;
-      if (error instanceof ApiError && error.status === 410) return lost();
+      if (error instanceof ApiError && error.status === 410) {
+        return feed.skipTo(error.headers?.get('Varve-Oldest-Revision'));
+      }
       sizes = !(error instanceof ApiError && error.status === 400);
       throw error;
     } finally {
+      if (feed.gap > gap) again(); // The log may soon drop its oldest revision too.
       connected = false;
       draw();
     }
-  }, () => (paused ? 3000 : 500));
+  }, () => (feed.paused ? 3000 : 500));
 
   function restart() {
     connection.abort();
@@ -151,16 +127,15 @@ export function show(view) {
   }
 
   view.onchange = () => {
-    filter = view.text('filter');
-    if (document.activeElement !== filterField) filterField.value = filter;
-    matching = all.filter(matches);
-    if (!same(prefix, prefixOf())) {
-      prefix = prefixOf();
-      prefixField.value = typed(prefix);
-      [all, matching, revision, total, gap, paused] = [[], [], undefined, 0, 0, false];
+    if (!same(feed.prefix, prefixOf())) {
+      feed = new Feed(prefixOf());
+      prefixField.value = typed(feed.prefix);
       restart();
     }
+    feed.setFilter(view.text('filter'));
+    if (document.activeElement !== filterField) filterField.value = feed.filter;
     draw();
   };
   draw();
+  if (feed === last?.feed) scrollTo(0, last.scrollY);
 }

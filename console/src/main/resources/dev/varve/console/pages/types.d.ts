@@ -70,6 +70,8 @@ interface Content {
   start?: Bytes | null;
   image?: string | false | null;
   page?: ItemPage;
+  /** The items before the page, in reverse order. */
+  previous?: ItemPage;
   /** The consumer groups of a stream. */
   groups?: ItemPage;
 }
@@ -79,6 +81,8 @@ type ItemString = string | { base64: string };
 /** An answer of `/v1/items`. */
 interface ItemPage {
   type: string;
+  /** The number of all items. */
+  size: number;
   items: any[];
   next: string | null;
 }

@@ -1,7 +1,7 @@
 // The page Users: all users beside the rights and secrets of the chosen one.
 import {
-  badge, broken, button, count, dateTime, empty, h, logIn, note, region, relative, render, secret, send, showChosen,
-  table, user as self,
+  badge, broken, button, count, dateTime, empty, h, identify, note, region, relative, render, send, showChosen, table,
+  user as self,
 } from './keys/frame.js';
 import { addUser, change, newSecret, pathOf, remove, rightText } from './users/dialogs.js';
 
@@ -61,8 +61,9 @@ export function show(view) {
     const latest = () => (chosen?.user.name === name ? chosen : shown);
     /** @param {string} label @param {() => Promise<unknown>} task @param {string} [style] */
     const action = (label, task, style) => button(label, async () => {
-      if (await task() && name === self.name) logIn(secret()); // The frame reads the new rights.
-      else again();
+      await task();
+      again();
+      identify(view.signal).catch(() => {}); // The change may concern the user of this tab.
     }, style);
     return [h('div', 'head', h('h3', null, 'Rights'), action('Grant a right', () => change(latest, 'Grant'), 'small')),
       rights.length ? table('Rights', [['Allowed', rightText, 'name'],

@@ -1,6 +1,6 @@
 // Shows one page of the members of a Redis collection.
 import { textOf } from './formats.js';
-import { fromBase64, h, link, size, table, toBytes } from './frame.js';
+import { count, empty, fromBase64, h, link, size, table, toBytes } from './frame.js';
 import { groups, streamId } from './stream.js';
 
 /** @type {Record<string, string[]>} The names of a type, of its item, and of its columns. */
@@ -18,19 +18,27 @@ const ORDERS = { zset: ['Highest first', 'Lowest first'], stream: ['Newest first
 const PAGE_ITEMS = 50;
 const CELL_BYTES = 1024;
 
-/** Reads the page that the address names. @param {View} view @param {Bytes} key @param {string} type */
+/** `items` is the server's position of a page, and `skipped` the number of items before it. */
+const FIRST = { items: null, skipped: null };
+
+/**
+ * Reads the page that the address names. The page before it is read backwards from the same position.
+ * @param {View} view @param {Bytes} key @param {string} type
+ */
 export async function readCollection(view, key, type) {
   const reverse = type in ORDERS && view.text('order') !== 'ascending';
-  const [page, streamGroups] = await Promise.all([
-    view.get('v1/items', { key, limit: PAGE_ITEMS, reverse, after: view.text('items') || null }),
+  const query = { key, limit: PAGE_ITEMS, after: view.text('items') || null };
+  const [page, previous, streamGroups] = await Promise.all([
+    view.get('v1/items', { ...query, reverse }),
+    query.after ? view.get('v1/items', { ...query, reverse: !reverse }) : undefined,
     type === 'stream' ? view.get('v1/items', { key, groups: true }) : undefined,
   ]);
-  return { page, groups: streamGroups };
+  return { page, previous, groups: streamGroups };
 }
 
 /** A position belongs to one order, so a change of the order drops it. @param {View} view @param {string[]} names */
 const orderTabs = (view, names) => h('div', 'row', h('div', 'tabs', [null, 'ascending'].map((order, i) => h('a', {
-  href: view.href({ order, items: null }), 'aria-current': (view.text('order') === 'ascending') === (i === 1),
+  href: view.href({ order, ...FIRST }), 'aria-current': (view.text('order') === 'ascending') === (i === 1),
 }, names[i]))));
 
 /** @param {ItemString} string */
@@ -45,13 +53,30 @@ function cell(string) {
 const fields = (strings) => [strings.slice(0, 100).map((name, i) => i % 2 === 0
   && h('div', null, h('span', 'muted', cell(name), ' '), cell(strings[i + 1]))), strings.length > 100 && '…'];
 
-/** @param {View} view @param {ItemPage} page @param {ItemPage} [streamGroups] */
-export function members(view, { type, items, next }, streamGroups) {
+/**
+ * The number of items before a page. Only the middle pages need the count of the address, which writes can outdate.
+ * @param {View} view @param {ItemPage} page @param {ItemPage} [previous]
+ */
+function skippedItems(view, { items, size: total, next }, previous) {
+  if (!previous?.next) return previous?.items.length ?? 0;
+  const most = total - items.length;
+  return next ? Math.min(most - 1, Math.max(previous.items.length + 1, parseInt(view.text('skipped')) || 0)) : most;
+}
+
+/** @param {View} view @param {ItemPage} page @param {Content} content */
+export function members(view, page, { previous, groups: streamGroups }) {
+  const { type, items, next } = page;
   const rows = items.map((item) =>
     (type === 'stream' ? [streamId(item[1]), fields(item.slice(2))] : [item].flat().map(cell)));
-  return [streamGroups && groups(streamGroups, cell), type in ORDERS && orderTabs(view, ORDERS[type]),
-    table('Members', TYPES[type].slice(2)
+  const skipped = skippedItems(view, page, previous);
+  const back = previous?.next ? { items: previous.next, skipped: skipped - previous.items.length } : FIRST;
+  const position = items.length > 0
+    && `Items ${count(skipped + 1)} to ${count(skipped + items.length)} of ${count(page.size)}`;
+  return [streamGroups && groups(streamGroups, cell), h('div', 'members stack',
+    h('div', 'head', h('small', { role: 'status' }, position), type in ORDERS && orderTabs(view, ORDERS[type])),
+    previous && !items.length ? empty('No further items.') : table('Members', TYPES[type].slice(2)
       .map((title, i) => [title, (/** @type {any} */ row) => row[i], title === 'Score' ? 'num' : 'item']), rows),
-    h('div', 'row end', view.text('items') && link('First items', view.href({ items: null })),
-      next && link('Next items', view.href({ items: next })))];
+    h('div', 'row end',
+      previous && [link('First items', view.href(FIRST)), link('Previous items', view.href(back))],
+      next && link('Next items', view.href({ items: next, skipped: skipped + items.length }))))];
 }

@@ -1,6 +1,6 @@
 // Creates or edits a value. Never overwrites a version that the user has not seen.
 import { SHOWN_BYTES, formatted, textOf } from './formats.js';
-import { NONE, dialog, field, h, json, keyWords, note, printable, problem, render, size } from './frame.js';
+import { NONE, button, dialog, field, h, json, keyWords, note, printable, problem, render, size } from './frame.js';
 import { NOTATIONS, durationInput, holds, keyInput, notationFor, typed, untyped } from './notation.js';
 import { fileName, fileOf, read, readString } from './read.js';
 
@@ -52,29 +52,54 @@ function valueFields(start) {
   return { value, notation: field('Enter as', select), rest: [message, areaField, fileField] };
 }
 
-/** @param {Version | null} stored */
-function conflict(stored) {
-  if (!stored) return note('warn', 'Not saved: the key is gone. Save again to create it.');
-  const { value, bytes } = stored;
+/**
+ * Shows what is stored in place of the expected version. Only the button replaces it, so a second Enter does not.
+ * @param {Version} stored @param {boolean} expected whether the key was known to exist @param {() => void} replace
+ */
+function conflict({ value, bytes }, expected, replace) {
   const cut = bytes > SHOWN_BYTES;
-  return [note('warn', `Not saved: the key has ${value ? 'changed' : 'another type'}. Save again to replace it.`),
+  const cause = !expected ? `This key exists${value ? '' : ', as a collection'}`
+    : `This key has ${value ? 'changed' : 'another type now'}`;
+  return [
+    h('div', 'note warn head', h('p', null, `${cause}. Nothing was saved.`), button('Replace', replace, 'danger')),
     value && h('div', 'field', `Stored version, ${size(bytes)}`,
       formatted('Stored version', value, cut, textOf(value, cut) === null ? 'Hex' : 'Text'))];
 }
 
 /** Returns the key if it was saved. @param {Bytes} name the key, or the start of a new one @param {boolean} isNew */
 export async function edit(name, isNew) {
-  /** @type {Version | null} What the user has seen. */
+  /** @type {Version | null} The version that a save overwrites. */
   let seen = isNew ? null : await readString(name, EDITED_BYTES);
   const large = seen !== null && seen.bytes > EDITED_BYTES;
   const fields = valueFields(large ? null : seen?.value ?? NONE);
   const other = h('div', { class: 'stack', role: 'alert' });
-  const keyField = keyInput({ required: true, value: typed(name), oninput: () => render(other, seen = null) });
+  const keyField = keyInput({ required: true, value: typed(name), oninput: () => render(other) });
   const ttl = durationInput();
   const key = () => (isNew ? untyped(keyField.value) : name);
   const left = () => (!isNew && seen?.deadline ? `${Math.max(1, seen.deadline - Date.now())}ms` : '');
   const [expiry, keeps] = [field('Expires in', ttl), h('small', { hidden: !left() }, 'The key keeps its expiry.')];
   expiry.hidden = !isNew;
+
+  /** Submits the form once with the condition of another version. @param {Version} stored */
+  function replace(stored) {
+    const before = seen;
+    seen = stored;
+    ttl.form?.requestSubmit();
+    seen = before;
+  }
+
+  async function refused() {
+    const stored = await read(key(), SHOWN_BYTES);
+    if (stored) render(other, conflict(stored, seen !== null, () => replace(stored)));
+    else {
+      seen = null;
+      render(other, note('warn', 'Not saved: the key is gone. Save again to create it.'));
+      expiry.hidden = false;
+    }
+    keeps.hidden = !expiry.hidden || !stored?.deadline;
+    return false;
+  }
+
   return await dialog({
     title: isNew ? 'New key' : 'Edit value',
     submit: 'Save',
@@ -82,12 +107,9 @@ export async function edit(name, isNew) {
       large && note('', 'The value is too large to edit here. Download it, change the file, and choose that.'),
       h('div', 'row', fields.notation, expiry), fields.rest, other, keeps],
     action: () => put(key(), fields.value(), ttl.value || left(), seen?.etag),
-    run: ({ call }) => json(call).catch(async (error) => {
+    run: ({ call }) => json(call).then(() => 'The key is saved.', (error) => {
       if (error.status !== 412) throw error;
-      render(other, conflict(seen = await read(key(), SHOWN_BYTES)));
-      expiry.hidden &&= !!seen;
-      keeps.hidden = !expiry.hidden || !left();
-      return false;
+      return refused();
     }),
   }) && key();
 }

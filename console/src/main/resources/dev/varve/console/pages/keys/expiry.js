@@ -2,7 +2,7 @@
 import { put } from './edit.js';
 import { SHOWN_BYTES } from './formats.js';
 import { dialog, field, h, json, printable, raw } from './frame.js';
-import { durationInput } from './notation.js';
+import { durationInput, typedDuration } from './notation.js';
 import { fileName, readString } from './read.js';
 
 /** A later part without items changes only a collection's expiry. @param {Entry} entry @param {string} ttl */
@@ -19,7 +19,13 @@ export async function setExpiry(entry) {
   const { key } = entry;
   const string = entry.type ? null : await readString(key, SHOWN_BYTES);
   const file = string && string.bytes > SHOWN_BYTES && new File([], fileName(key));
-  const ttl = durationInput(string ? {} : { required: true, placeholder: null });
+  const left = string ? string.deadline && string.deadline - Date.now() : parseInt(entry.ttl ?? '0');
+  let edited = false;
+  const ttl = durationInput({
+    value: left ? typedDuration(left) : '', oninput: () => { edited = true; },
+    ...!string && { required: true, placeholder: null },
+  });
+  ttl.select();
   return dialog({
     title: 'Set expiry',
     submit: 'Set expiry',
@@ -28,8 +34,10 @@ export async function setExpiry(entry) {
     file && h('small', null, 'The commands need the downloaded value.')],
     action: () => (string ? put(key, file || string.value, ttl.value, string.etag) : ofCollection(entry, ttl.value)),
     async run({ call }) {
+      if (!edited) return 'The expiry is unchanged.'; // The field is rounded, and has aged.
       const now = string && await readString(key); // The whole, newest value.
       await json(now ? put(key, now.value, ttl.value, now.etag).call : call);
+      return ttl.value ? `The key expires in ${ttl.value}.` : 'The key no longer expires.';
     },
   });
 }

@@ -25,6 +25,9 @@ export const prefixWords = (prefix) => (prefix.length ? keyWords(prefix).toSplic
 /** @param {string} label @param {string} href */
 export const link = (label, href) => h('a', { class: 'button', key: label, href }, label);
 
+/** Scrolls up to the top of an element, if that is above the window. @param {Element | null} element */
+export const reveal = (element) => element && element.getBoundingClientRect().top < 0 && element.scrollIntoView();
+
 /** @param {Action} action */
 export const foldedCommands = (action) => h('details', null, h('summary', null, 'Commands'), commands(action));
 

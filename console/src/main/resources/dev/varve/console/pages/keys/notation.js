@@ -1,5 +1,5 @@
 // How any bytes are typed into a text field, and read back without loss.
-import { h, pieces, printable, toBytes, toHex, toText } from './frame.js';
+import { TIME_UNITS, h, pieces, printable, toBytes, toHex, toText } from './frame.js';
 
 /** @param {Bytes} a @param {Bytes} b */
 export const same = (a, b) => a.length === b.length && a.every((byte, i) => byte === b[i]);
@@ -27,6 +27,13 @@ export const keyInput = (attributes) =>
 /** @param {Record<string, any>} [attributes] */
 export const durationInput = (attributes) =>
   h('input', { pattern: '[0-9]+(ms|s|m|h|d)', title: 'Such as 30s, 12h or 7d', placeholder: 'never', ...attributes });
+
+/** A time for that field, in the largest unit that is right to half a percent. @param {number} ms */
+export function typedDuration(ms) {
+  const [length, unit] = TIME_UNITS.find(([each]) => Math.abs(Math.round(ms / each) * each - ms) <= ms / 200)
+    ?? [1e3, 's'];
+  return `${Math.max(1, Math.round(ms / length))}${unit[0]}`;
+}
 
 /** @param {string} text */
 function fromHex(text) {

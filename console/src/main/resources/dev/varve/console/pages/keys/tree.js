@@ -2,22 +2,30 @@
 import { TYPES } from './collection.js';
 import { put } from './edit.js';
 import {
-  NONE, badge, commands, count, empty, foldedCommands, h, link, may, member, needs, plural, prefixWords,
-  prefixes, raw, render, size, some, table, toBytes,
+  NONE, badge, button, commands, count, empty, foldedCommands, h, identify, link, may, member, needs, plural,
+  prefixWords, prefixes, raw, render, reveal, size, some, table, toBytes, toast,
 } from './frame.js';
 import { same } from './notation.js';
 import { DATABASE, nameOf, place } from './place.js';
 
+/** The parameters that the choice of another key removes. */
+const UNREAD = { items: null, skipped: null, as: null };
+
 /** The parameters that a step to another folder removes. */
-export const STEP = { after: null, key: null, items: null, as: null };
+export const STEP = { after: null, key: null, ...UNREAD };
+
+const PAGE_KEYS = 100;
 
 /** @param {any} entry */
 const idOf = (entry) => `${entry.prefix64} ${entry.prefix}`;
 
 /** @param {Bytes} prefix */
 function nothing(prefix) {
-  const readable = may('read', prefix) || prefixes('read').some((own) => raw(own).startsWith(raw(prefix)));
-  if (prefix.length) return readable ? empty('No key begins with this prefix.') : needs('read', 'This prefix');
+  if (prefix.length) {
+    if (may('read', prefix)) return empty('No key begins with this prefix.');
+    return [prefixes('read').some((own) => raw(toBytes(own)).startsWith(raw(prefix)))
+      && empty('No key that you may read begins with this prefix.'), needs('read', 'This prefix')];
+  }
   const own = prefixes('write')[0];
   return h('div', 'stack first', h('h2', null, may('read') ? 'The store is empty' : 'Your prefixes have no keys'),
     own !== undefined && ['Put the first key with “New key”, or from a terminal:',
@@ -74,7 +82,7 @@ export function tree(view, root) {
     const database = !isKey && DATABASE.exec(raw(bytes));
     const sized = isKey ? { ...entry, bytes: entry.bytes + bytes.length } : usage.folders?.get(idOf(entry));
     const about = sized?.estimated ? '≈' : '';
-    const href = view.href(isKey ? { prefix, key: bytes, items: null, as: null } : { ...STEP, prefix: bytes });
+    const href = view.href(isKey ? { prefix, key: bytes, ...UNREAD } : { ...STEP, prefix: bytes });
     const current = isKey && same(bytes, view.bytes('key') ?? NONE);
     return [raw(bytes), [
       h('a', { href, class: `mono ${isKey ? 'key' : 'folder'}${name.length > 100 ? ' brief' : ''}`,
@@ -84,16 +92,22 @@ export function tree(view, root) {
     ], sized?.keys && about + count(sized.keys), sized && about + size(sized.bytes)];
   }
 
+  /** Goes to the page before a listing, whose start a backward listing finds. @param {Query} query */
+  const back = (query) => view.get('v1/keys', { ...query, reverse: true }).then(
+    ({ entries }) => view.go({ after: entries.length === PAGE_KEYS ? nameOf(entries.at(-1)) : null }),
+    (error) => view.signal.aborted || toast(error.message));
+
   const again = view.poll(async () => {
     const [at, here, after] = [position(), place(view), view.bytes('after')];
     const { prefix, folders, separator } = here;
     const query = {
-      prefix: some(prefix), folders: !separator, delimiter: separator, sizes: true, readable_only: true, limit: 100,
-      after,
+      prefix: some(prefix), folders: !separator, delimiter: separator, sizes: true, readable_only: true,
+      limit: PAGE_KEYS, after,
     };
     const page = await view.get('v1/keys', query);
-    if (at !== position()) return;
     const [{ entries }, next] = [page, member(page, 'next')];
+    if (!entries.length) await identify(view.signal); // The listing also leaves out the keys of a lost right.
+    if (at !== position()) return;
     const id = [raw(prefix), separator, !entries.length].join();
     if (usage.id !== id) usage = counts.get(id) ?? measure(id, prefix, separator);
     draw = () => render(root,
@@ -109,11 +123,13 @@ export function tree(view, root) {
       ], entries.map((/** @type {any} */ entry) => row(entry, here)), (r) => r[0]))
         : after ? empty('No further keys.') : nothing(prefix),
       h('div', 'head', h('small', 'total', usage.total), h('div', 'row',
-        after && link('First', view.href({ after: null })), next && link('Next', view.href({ prefix, after: next })))),
+        after && [link('First', view.href({ after: null })), button('Previous', () => back(query))],
+        next && link('Next', view.href({ prefix, after: next })))),
       entries.length > 0 && foldedCommands({ call: { path: 'v1/keys', query }, varve: listCommand(here, entries) }));
     draw();
     // The link that had the focus is gone.
     if (listed && listed !== at && document.activeElement === document.body) root.querySelector('nav')?.focus();
+    if (listed && listed !== at) reveal(root);
     listed = at;
   }, 5000);
 

@@ -5,8 +5,8 @@ import { edit } from './edit.js';
 import { setExpiry } from './expiry.js';
 import { SHOWN_BYTES, formatsOf, formatted, imageType } from './formats.js';
 import {
-  NONE, button, duration, empty, facts, foldedCommands, h, keyWords, may, needs, note, plural, raw, showChosen, size,
-  toast,
+  NONE, button, dateTime, empty, facts, foldedCommands, h, keyWords, may, needs, note, plural, raw, reveal, showChosen,
+  size, timeLeft, toast,
 } from './frame.js';
 import { same } from './notation.js';
 import { DATABASE, nameOf, place } from './place.js';
@@ -21,6 +21,9 @@ export function value(view, root, changed) {
   /** @type {Content} */
   let content = { id: '' };
   let busy = false;
+  /** The key that is shown, and its page of items. */
+  let shown = { key: '', items: '' };
+  let deadline = 0;
   const release = () => URL.revokeObjectURL(content.image || '');
   view.signal.addEventListener('abort', release);
 
@@ -60,6 +63,13 @@ export function value(view, root, changed) {
       formatted('Value', start, cut, format)]];
   }
 
+  /** @param {number} ms @returns {[string, string] | false} */
+  function expiresAt(ms) {
+    // The time that each answer takes must not move the shown second.
+    if (Math.abs(Date.now() + ms - deadline) > 1000) deadline = Date.now() + ms;
+    return new Date(deadline).getFullYear() < 10_000 && ['Expires at', dateTime(deadline)];
+  }
+
   const closing = () => ({ ...STEP, prefix: place(view).prefix, after: view.bytes('after') });
 
   /** @param {Entry} entry */
@@ -70,25 +80,27 @@ export function value(view, root, changed) {
     const remove = async () => await deleteKey(key) && same(key, view.bytes('key') ?? NONE)
       && view.go(closing(), true);
     return [facts([['Type', name], type ? ['Size', plural(entry.size ?? 0, item)] : ['Value', size(entry.bytes)],
-      ['Time left', ttl ? duration(parseInt(ttl)) : 'no expiry'], database !== null && ['Redis database', database[1]],
-      ['Revision', h('span', 'mono', entry.revision)]]),
+      ['Time left', ttl ? timeLeft(parseInt(ttl)) : 'no expiry'], !!ttl && expiresAt(parseInt(ttl)),
+      database !== null && ['Redis database', database[1]], ['Revision', h('span', 'mono', entry.revision)]]),
     may('write', key) ? h('div', 'row', !type && action('Edit', () => edit(key, false)),
       action('Set expiry', () => setExpiry(entry)), action('Delete', remove, 'danger'))
       : h('small', null, 'Changing this key needs the right ', h('code', null, 'write'), '.'),
-    content.page ? members(view, content.page, content.groups) : string(entry),
+    content.page ? members(view, content.page, content) : string(entry),
     foldedCommands({ call: { path: type ? 'v1/items' : 'v1/key', query: { key } }, varve: ['get', ...keyWords(key)] })];
   }
 
   return view.poll(async () => {
-    const key = view.bytes('key') ?? NONE;
+    const [key, items] = [view.bytes('key') ?? NONE, view.text('items')];
     const allowed = key.length > 0 && may('read', key);
     const [first] = allowed ? (await view.get('v1/keys', { prefix: key, limit: 1, sizes: true })).entries : [];
     const entry = first && same(nameOf(first), key) && { ...first, key };
     const found = entry && await load(entry).catch((error) => {
       if (error.status !== 404 && error.status !== 409) throw error; // Otherwise the collection has just vanished.
     });
-    if (!same(key, view.bytes('key') ?? NONE)) return;
+    if (!same(key, view.bytes('key') ?? NONE) || items !== view.text('items')) return;
     showChosen(root, raw(key), h('span', 'mono', key), view.href(closing()),
       found ? details(entry) : allowed ? empty('There is no such key.') : needs('read', 'This key'));
+    if (shown.key === raw(key) && shown.items !== items) reveal(root.querySelector('.members'));
+    shown = { key: raw(key), items };
   }, 3000);
 }

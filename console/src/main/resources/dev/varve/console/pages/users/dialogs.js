@@ -101,6 +101,15 @@ export async function addUser() {
 /** @param {string} name */
 const ownWarning = (name) => name === self.name && note('warn', 'You are this user. You may lose your access.');
 
+/** Sends a change. The console never forces one, so it has its own remedy for that. @param {Action} action */
+const apply = ({ call }) => json(call).catch((error) => {
+  if (error.code === 'last-admin') {
+    error.remedy = call.path.includes('/secrets/') ? 'Nothing was changed. Create a new secret first.'
+      : 'Nothing was changed. Give another user the right admin and a secret first.';
+  }
+  throw error;
+});
+
 /** @param {Latest} latest @param {'Grant' | 'Revoke' | 'Disable' | 'Enable'} verb @param {Right} [revoked] */
 export function change(latest, verb, revoked) {
   const { name } = latest().user;
@@ -122,7 +131,7 @@ export function change(latest, verb, revoked) {
       const call = { method: 'PUT', path: pathOf(name), headers: etag ? { 'If-Match': etag } : undefined, body };
       return { call, varve: words(verb.toLowerCase(), name, right) };
     },
-    run: ({ call }) => json(call),
+    run: apply,
   });
 }
 
@@ -136,5 +145,5 @@ export const remove = (name, id) => dialog({
     call: { method: 'DELETE', path: pathOf(name) + (id ? `/secrets/${id}` : '') },
     varve: id ? words('secret', name, { remove: id }) : words('remove', name),
   }),
-  run: ({ call }) => json(call),
+  run: apply,
 });
