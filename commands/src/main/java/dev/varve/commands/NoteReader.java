@@ -8,7 +8,6 @@ import dev.varve.storage.engine.DeadlineIndex;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.Frames;
-import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
 import dev.varve.storage.versions.RangeItem;
 import dev.varve.storage.versions.RangeReader;
@@ -80,19 +79,6 @@ final class NoteReader {
                 ExpiryTime.of(lookup(SweptTime.KEY, Long.MAX_VALUE, false).entry());
         byte[] from = DeadlineRow.deadlineMicros(fromRow) < sweptMicros ? DeadlineRow.of(sweptMicros) : fromRow;
         return state.deadlineIndex().read(from, toMicros, limit, onlyLive);
-    }
-
-    /** Returns whether a key with this deadline expires, as of a registered revision. May wait for the disk. */
-    boolean expires(byte[] key, long deadlineMicros, long revision) {
-        try {
-            IndexEntry entry = state.read(Frames.USER, key, revision, false, any -> false);
-            return (entry != null && entry.isIndexed())
-                    || lookup(DeadlineRow.of(deadlineMicros, key), revision, false)
-                                    .entry()
-                            != null;
-        } catch (IOException e) {
-            throw failure(e);
-        }
     }
 
     private static StoreException failure(IOException e) {

@@ -137,7 +137,7 @@ public final class OverdueKeys {
                 if (passedMicros < 0) {
                     passedMicros = Math.max(byClockMicros, loggedMicros(revision));
                 }
-                return deadlineMicros <= passedMicros && notes.expires(key, deadlineMicros, revision);
+                return deadlineMicros <= passedMicros && store.reader().expires(key, deadlineMicros, revision);
             }
 
             @Override

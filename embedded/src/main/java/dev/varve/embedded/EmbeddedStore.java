@@ -25,6 +25,7 @@ import dev.varve.storage.StoredCursor;
 import dev.varve.storage.StoredKeys;
 import dev.varve.storage.WriteBatch;
 import dev.varve.storage.WriteCallback;
+import dev.varve.storage.io.CallbackThread;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.io.ReadThreads;
 import java.nio.file.Path;
@@ -68,7 +69,8 @@ import org.jspecify.annotations.Nullable;
  * {@link #valueLength} and {@link Cursor#longValueAhead} give their lengths before.
  *
  * <p>Thread-safe. Callbacks, and the stages that depend on a future, run on one thread of the store, one after the
- * other. They may write with blocking methods, but must not wait for other callbacks.
+ * other. {@link WriteCallback} says what they may do. An interrupt does not end a blocking method: it returns the true
+ * result, and the thread's interrupt flag stays set.
  */
 @SuppressWarnings("InvalidBlockTag") // Error Prone does not know that methods may be hidden.
 public final class EmbeddedStore extends Store {
@@ -85,7 +87,7 @@ public final class EmbeddedStore extends Store {
 
     private final Semaphore copiedBytes = new Semaphore(COPIED_BYTES_MAX, /* fair= */ true);
     private final ReadThreads reads = new ReadThreads(READS_MAX);
-    private final AnswerThread answers = new AnswerThread();
+    private final CallbackThread callbacks = new CallbackThread();
     private final LocalSequencer sequencer;
     private volatile boolean closing;
 
@@ -106,7 +108,7 @@ public final class EmbeddedStore extends Store {
      * @throws StoreException as {@link Store#open(Path, StoreOptions)}
      */
     public static EmbeddedStore open(Path directory, StoreOptions options) {
-        return open(directory, options, Environment.system());
+        return open(directory, options.withDefaultRetention(), Environment.system());
     }
 
     /**
@@ -153,7 +155,8 @@ public final class EmbeddedStore extends Store {
 
     /** Like {@link #update(Update, Durability)}, without waiting. The future fails with a {@link StoreException}. */
     public CompletableFuture<UpdateResult> updateAsync(Update update, Durability durability) {
-        CompletableFuture<UpdateResult> future = new CompletableFuture<>();
+        callbacks.submitting();
+        CompletableFuture<UpdateResult> future = newFuture();
         Command command;
         try {
             command = CommandCopy.of(update.command(), options());
@@ -161,8 +164,13 @@ public final class EmbeddedStore extends Store {
             future.completeExceptionally(e);
             return future;
         }
-        submit(command, durability, outcome -> answers.execute(() -> complete(future, command, outcome)));
+        submit(command, durability, outcome -> callbacks.execute(() -> complete(future, command, outcome)));
         return future;
+    }
+
+    @Override
+    protected <T> CompletableFuture<T> newFuture() {
+        return callbacks.newFuture();
     }
 
     @Override
@@ -172,10 +180,11 @@ public final class EmbeddedStore extends Store {
 
     @Override
     public void submit(WriteBatch batch, Durability durability, WriteCallback callback) {
+        callbacks.submitting();
         submit(
                 CommandCopy.of(command(batch), options()),
                 durability,
-                outcome -> answers.execute(() -> {
+                outcome -> callbacks.execute(() -> {
                     if (outcome instanceof Outcome.Committed done) {
                         callback.completed(done.revision(), null);
                     } else {
@@ -221,8 +230,17 @@ public final class EmbeddedStore extends Store {
                 if (failure.kind() != StoreException.Kind.OVERLOADED) {
                     throw failure;
                 }
-                LockSupport.parkNanos(this, RETRY_NANOS);
+                pause();
             }
+        }
+    }
+
+    /** Waits before another attempt, also if the thread is interrupted. */
+    private void pause() {
+        boolean interrupted = Thread.interrupted();
+        LockSupport.parkNanos(this, RETRY_NANOS);
+        if (interrupted) {
+            Thread.currentThread().interrupt();
         }
     }
 
@@ -389,7 +407,7 @@ public final class EmbeddedStore extends Store {
             if (logged.join()) {
                 return;
             }
-            LockSupport.parkNanos(this, RETRY_NANOS);
+            pause();
         }
     }
 
@@ -414,7 +432,7 @@ public final class EmbeddedStore extends Store {
         closing = true;
         sequencer.close();
         while (sequencer.isBusy()) {
-            LockSupport.parkNanos(this, RETRY_NANOS); // Some wait for the disk, or for each other.
+            pause(); // Some wait for the disk, or for each other.
         }
         closeStore();
     }
@@ -425,7 +443,7 @@ public final class EmbeddedStore extends Store {
         try {
             super.close();
         } finally {
-            answers.close();
+            callbacks.close();
         }
     }
 }

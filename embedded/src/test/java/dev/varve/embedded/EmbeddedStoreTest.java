@@ -34,6 +34,7 @@ import dev.varve.testkit.CallKind;
 import dev.varve.testkit.CheckedStore;
 import dev.varve.testkit.FaultPlan;
 import dev.varve.testkit.SimulatedEnvironment;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -527,6 +528,85 @@ class EmbeddedStoreTest {
                     assertThat(before.get(KEY)).as("a snapshot keeps its keys").isEqualTo(KEY);
                 }
             }
+        }
+    }
+
+    private Store openPlain(Path directory) {
+        return Store.openPlain(directory, OPTIONS, machine.environment());
+    }
+
+    @Test
+    void aPlainStoreAndItsCheckpointServeNoExpiredKey() {
+        try (EmbeddedStore store = open()) {
+            store.put(KEY, KEY, Duration.ofMinutes(1));
+            store.put(LARGE, LARGE, Duration.ofHours(1));
+            store.write(new WriteBatch().put(OTHER, OTHER, 1), Durability.MAJORITY);
+        }
+        Path copy = CheckedStore.DIRECTORY.resolveSibling("copy");
+        try (Store store = openPlain(CheckedStore.DIRECTORY);
+                Snapshot before = store.snapshot()) {
+            assertThat(store.get(KEY)).isEqualTo(KEY);
+            store.checkpoint(copy);
+            machine.clock().advance(Duration.ofMinutes(2));
+
+            assertOnlyKeyHasExpired(store);
+            assertThat(before.get(KEY)).isEqualTo(KEY);
+            store.put(KEY, OTHER);
+            assertThat(store.get(KEY)).isEqualTo(OTHER);
+        }
+        try (Store store = openPlain(copy)) {
+            assertOnlyKeyHasExpired(store);
+        }
+    }
+
+    private static void assertOnlyKeyHasExpired(Store store) {
+        assertThat(store.get(KEY)).isNull();
+        assertThat(store.find(KEY)).isEqualTo(Lookup.ABSENT);
+        assertThat(store.lookup(KEY).entry()).isNull();
+        assertThat(store.keyRevision(KEY)).isZero();
+        assertThat(store.lookupKeyRevision(KEY).orElse(0)).isZero();
+        assertThat(store.valueLength(KEY)).isZero();
+        assertThat(store.get(OTHER)).as("the program's own deadline").isEqualTo(OTHER);
+        assertThat(store.keyRevision(OTHER)).isEqualTo(3);
+        try (Snapshot now = store.snapshot();
+                Cursor all = store.range(KeyRange.all())) {
+            assertThat(now.get(KEY)).isNull();
+            List<byte[]> keys = new ArrayList<>();
+            while (all.next()) {
+                keys.add(all.key());
+            }
+            assertThat(keys).containsExactly(LARGE, OTHER);
+        }
+    }
+
+    @Test
+    void aPlainStoreHidesAnExpiredCollectionAndReportsItsExpiry() {
+        storeSets();
+        machine.clock().advance(Duration.ofMinutes(2));
+        try (Store store = openPlain(CheckedStore.DIRECTORY);
+                Changes changes = store.changes(0)) {
+            assertThat(store.get(OTHER)).isNull();
+            assertThat(store.lookup(OTHER).entry()).isNull();
+            assertThatThrownBy(() -> store.get(KEY)).hasMessageContaining("collection");
+            assertThat(changes.next()).isTrue();
+            assertThat(changes.changes()).hasExactlyElementsOfTypes(Change.Delete.class, Change.Expire.class);
+        }
+    }
+
+    @Test
+    void theChangesOfAPlainStoreEndWithTheExpiryOfAKey() {
+        try (EmbeddedStore store = open()) {
+            store.put(KEY, KEY, Duration.ofMinutes(1));
+            store.put(KEY, OTHER, Duration.ofMinutes(2));
+        }
+        machine.clock().advance(Duration.ofMinutes(3));
+        try (Store store = openPlain(CheckedStore.DIRECTORY);
+                Changes changes = store.changes(0)) {
+            List<Change> all = new ArrayList<>();
+            while (changes.next()) {
+                all.addAll(changes.changes());
+            }
+            assertThat(all).hasExactlyElementsOfTypes(Change.Put.class, Change.Expire.class);
         }
     }
 

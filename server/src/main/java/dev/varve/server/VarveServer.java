@@ -20,7 +20,6 @@ import dev.varve.service.journal.Journal;
 import dev.varve.sharding.Shards;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreException;
-import dev.varve.storage.StoreOptions;
 import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.memory.Allocator;
@@ -63,9 +62,6 @@ public final class VarveServer implements AutoCloseable {
     private static final long RESERVE_MARGIN_BYTES = 4 << 20;
 
     private static final Logger logger = LoggerFactory.getLogger(VarveServer.class);
-
-    /** The most log that a single server keeps for watches, if its options do not say it. */
-    private static final long LOG_RETENTION_BYTES = 1L << 30;
 
     private final ServerOptions options;
     private final ServedStore served;
@@ -384,7 +380,7 @@ public final class VarveServer implements AutoCloseable {
             if (cluster != null) {
                 return new ClusterNode(cluster, options.data(), options.store(), environment, reads, onWaiting, shards);
             }
-            Store store = Store.open(options.data(), withRetention(options.store()), environment);
+            Store store = Store.open(options.data(), options.store().withDefaultRetention(), environment);
             return new StandaloneStore(
                     store, options.nodeId() != null ? options.nodeId() : store.nodeId(), profile, reads);
         } catch (IOException e) {
@@ -395,10 +391,6 @@ public final class VarveServer implements AutoCloseable {
     }
 
     /** A server keeps some of its log for watches. */
-    private static StoreOptions withRetention(StoreOptions store) {
-        return store.logRetentionBytes() == 0 ? store.withLogRetentionBytes(LOG_RETENTION_BYTES) : store;
-    }
-
     private static ExecutorService readThreads(int count) {
         ThreadPoolExecutor threads = new ThreadPoolExecutor(
                 count, count, 30, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), newThreads("varve-read"));

@@ -35,6 +35,7 @@ public final class Changes implements AutoCloseable {
     private List<Event> events = List.of();
     private @Nullable Predicate<byte[]> rowKeys;
     private List<Row> rows = List.of();
+    private Predicate<FrameCursor> expired = put -> false;
 
     /** The last write that was read, if the values of its chunked strings could not be read. */
     private @Nullable Found unreported;
@@ -68,6 +69,12 @@ public final class Changes implements AutoCloseable {
         this.withValues = withValues;
         this.openCheck = openCheck;
         this.failure = failure;
+    }
+
+    /** Reports the puts that a predicate accepts as the expiry of their keys. */
+    Changes expiring(Predicate<FrameCursor> puts) {
+        expired = puts;
+        return this;
     }
 
     /**
@@ -245,7 +252,13 @@ public final class Changes implements AutoCloseable {
             visitor.message(frame.key(), frame.keyspace() == Frames.SHARDED_CHANNELS, new Value(frame));
         } else if (frame.keyspace() == Frames.USER) {
             switch (frame.kind()) {
-                case FrameKind.PUT -> visitor.put(frame.key(), frame.hasAttributes(), new Value(frame));
+                case FrameKind.PUT -> {
+                    if (expired.test(frame)) {
+                        visitor.delete(frame.key(), true);
+                    } else {
+                        visitor.put(frame.key(), frame.hasAttributes(), new Value(frame));
+                    }
+                }
                 case FrameKind.DELETE -> {
                     if (frame.valueLength() == 0) {
                         visitor.delete(frame.key(), frame.deadlineMicros() != 0);

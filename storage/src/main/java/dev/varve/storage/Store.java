@@ -25,6 +25,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Thread-safe. Methods throw {@link StoreException}, and no other exception, for errors at run time. Virtual threads
  * may call blocking methods.
  *
+ * <p>No read sees a key after the deadline that a server or an {@code EmbeddedStore} has given it. Only these two
+ * delete such a key. Until then, {@link Changes} reports its last put as a {@link Change.Expire}.
+ *
  * <p>A store that a server has written may have keys that hold collections of Redis clients. Such a key has a revision
  * and can be replaced or deleted, but has no value. Reading its value throws an exception that
  * {@linkplain StoreException#isWrongType says so}. Cursors leave it out, and {@link Changes} reports it as deleted.
@@ -113,11 +116,21 @@ public class Store implements AutoCloseable {
      *     compression
      */
     public static Store open(Path directory, StoreOptions options) {
-        return open(directory, options, Environment.system());
+        return openPlain(directory, options.withDefaultRetention(), Environment.system());
     }
 
     /**
-     * Opens a store with the given files, clock and threads.
+     * Like {@link #open(Path, StoreOptions)}, with the given files, clock and threads.
+     *
+     * @hidden
+     */
+    public static Store openPlain(Path directory, StoreOptions options, Environment environment) {
+        return new PlainStore(directory, options, environment);
+    }
+
+    /**
+     * Opens a store for the modules of the server. It hides no key that has expired, and the thread that commits runs
+     * its callbacks.
      *
      * @hidden
      */
@@ -225,12 +238,11 @@ public class Store implements AutoCloseable {
     }
 
     /**
-     * Like {@link #write}, without waiting. The future fails with a {@link StoreException}. Its dependent stages run on
-     * the thread that commits, unless they have an executor ({@code thenAcceptAsync}); {@link WriteCallback} says what
-     * they may do there.
+     * Like {@link #write}, without waiting. The future fails with a {@link StoreException}. Its dependent stages run
+     * like a {@link WriteCallback}, unless they have an executor ({@code thenAcceptAsync}).
      */
     public CompletableFuture<Long> writeAsync(WriteBatch batch, Durability durability) {
-        CompletableFuture<Long> future = new CompletableFuture<>();
+        CompletableFuture<Long> future = newFuture();
         submit(batch, durability, (revision, failure) -> {
             if (failure == null) {
                 future.complete(revision);
@@ -242,8 +254,17 @@ public class Store implements AutoCloseable {
     }
 
     /**
+     * Returns the future for the result of a write.
+     *
+     * @hidden
+     */
+    protected <T> CompletableFuture<T> newFuture() {
+        return new CompletableFuture<>();
+    }
+
+    /**
      * Like {@link #write}, without waiting: the callback gets the result. Writes are logged in the order of the calls.
-     * If the write is refused at once, the callback runs within this call. Otherwise the thread that commits runs it,
+     * If the write is refused at once, the callback runs within this call. Otherwise a thread of the store runs it,
      * when the write is visible or has failed.
      */
     public void submit(WriteBatch batch, Durability durability, WriteCallback callback) {

@@ -34,7 +34,8 @@ import java.time.Duration;
  *     hundred years. An hour
  * @param logRetentionBytes approximate size of the log that is kept for {@link Store#changes}: the last 64 MiB, or this
  *     if it is less. For open readers that are behind, up to this. Nothing is kept while the disk has space for less
- *     than 128 MiB of log. The store of a member of a cluster ignores this. 0: nothing
+ *     than 128 MiB of log. The store of a member of a cluster ignores this. 0, the default, stands for 1 GiB, as on
+ *     a server. 1 keeps the least
  */
 public record StoreOptions(
         int maxKeyBytes,
@@ -133,6 +134,16 @@ public record StoreOptions(
     /** The defaults, as the parameters state them. */
     public static StoreOptions defaults() {
         return DEFAULTS;
+    }
+
+    /**
+     * Returns these options with the retention that 0 stands for. The engine itself takes 0 to keep nothing.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag") // Error Prone does not know @hidden on methods.
+    public StoreOptions withDefaultRetention() {
+        return logRetentionBytes == 0 ? withLogRetentionBytes(1L << 30) : this;
     }
 
     private static void bounds(String name, long value, long min, long max) {

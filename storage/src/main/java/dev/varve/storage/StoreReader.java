@@ -9,6 +9,7 @@ import dev.varve.storage.engine.LogCompactedException;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.Attributes;
 import dev.varve.storage.format.CorruptionException;
+import dev.varve.storage.format.DeadlineRow;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.index.IndexEntry;
 import dev.varve.storage.index.IndexKey;
@@ -400,6 +401,17 @@ public final class StoreReader {
         requireOpen();
         try {
             return sample.read(entries);
+        } catch (IOException e) {
+            throw failure(e);
+        }
+    }
+
+    /** Returns whether a key with this deadline expires, as of a registered revision. May wait for the disk. */
+    public boolean expires(byte[] key, long deadlineMicros, long revision) {
+        try {
+            IndexEntry entry = state.read(Frames.USER, key, revision, false, any -> false);
+            return (entry != null && entry.isIndexed())
+                    || state.get(Frames.SYSTEM, DeadlineRow.of(deadlineMicros, key), revision, false) != null;
         } catch (IOException e) {
             throw failure(e);
         }

@@ -3,12 +3,15 @@ package dev.varve.storage;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Gets the result of a submitted write, once. The thread that commits calls it, in the order of the log.
+ * Gets the result of a submitted write, once. One thread of the store runs the callbacks, in the order of the log.
  *
- * <p>Nothing else is committed meanwhile, so a callback must be quick. It must not throw. It may read the store, and
- * write with a blocking method. It must not close the store, and it must not wait for another submitted write: the
- * callback of that write runs after this one. The same holds for the stages that depend on the future of
- * {@link Store#writeAsync}.
+ * <p>A callback may read the store, write with a blocking method, close the store, and call {@link System#exit}. It
+ * should not throw. It cannot wait for another submitted write, whose callback runs after this one: {@code join} and
+ * {@code get} of that write's future throw an {@link IllegalStateException}. The same holds for the stages that depend
+ * on the future of {@link Store#writeAsync}.
+ *
+ * <p>Within the server, the thread that commits runs the callbacks. There they must be quick, and must not close the
+ * store.
  */
 @FunctionalInterface
 public interface WriteCallback {

@@ -23,7 +23,7 @@
  * }
  * }
  *
- * <p>{@link dev.varve.storage.Changes} follow the writes to the store, if its options keep some of the log.
+ * <p>{@link dev.varve.storage.Changes} follow the writes to the store.
  *
  * <p>A program depends on {@code dev.varve:varve-storage}. Its {@code module-info}, if it has one, says
  * {@code requires dev.varve.storage}. To reach a server, use {@code dev.varve:varve-client}.
