@@ -30,7 +30,7 @@ import java.util.regex.Pattern;
  * job   the JSON of the merge just before that moment, and just after it
  * </pre>
  */
-final class WriteShards050 extends WriteStores050 {
+class WriteShards050 extends WriteStores050 {
 
     private static final List<String> BOUNDARIES = List.of("first/2", "types/second/0/m", "~b", "~c", "~d");
     private static final String LONG_MERGE = "/v1/shards/merge?shard=1&with=2";

@@ -37,7 +37,7 @@ class WriteStores050 extends WriteStores040 {
     }
 
     /** A program cannot write chunks. So {@link WriteEmbedded030} continues the store of a killed server. */
-    private void writeEmbedded(Path archive) throws Exception {
+    void writeEmbedded(Path archive) throws Exception {
         try {
             start(Files.createTempDirectory("varve-released"));
             writeStrings("first");

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 class ReleasedShards050Test extends ReleasedShardsFixture {
 
     /** The boundaries between the shards 1, 2, 3 and 8. The merges remove the first and the last. */
-    private static final List<ShownKey> BOUNDARIES =
+    static final List<ShownKey> BOUNDARIES =
             Stream.of("first/2", "types/second/0/m", "~b").map(ShownKey::of).toList();
 
     @Test

@@ -66,7 +66,9 @@ class ReleasedStoresBackupTest {
         "0.4.0/server, server/data",
         "0.4.0/cluster, n1/data n2/data n3/data",
         "0.5.0/server, server/data",
-        "0.5.0/cluster, n1/data n2/data n3/data"
+        "0.5.0/cluster, n1/data n2/data n3/data",
+        "0.6.0/server, server/data",
+        "0.6.0/cluster, n1/data n2/data n3/data"
     })
     void aStoppedStoreIsBackedUpStaysUnchangedAndRestoresWhole(String name, String stores) throws Exception {
         ReleasedArchive archive = ReleasedArchive.unpack(name, directory.resolve("released"));
@@ -99,7 +101,7 @@ class ReleasedStoresBackupTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"0.3.0", "0.4.0", "0.5.0"})
+    @ValueSource(strings = {"0.3.0", "0.4.0", "0.5.0", "0.6.0"})
     void theStoreOfAProgramIsBackedUpWithItsDataAtRest(String version) throws Exception {
         ReleasedArchive archive = ReleasedArchive.unpack(version + "/embedded", directory.resolve("released"));
         Restored restored = backUpAndRestore(archive.directory().resolve("embedded"), directory.resolve("work"));

@@ -71,7 +71,7 @@ class ReleasedStoresShardsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {FIRST_VERSION, "0.2.0", "0.3.0", "0.4.0", "0.5.0"})
+    @ValueSource(strings = {FIRST_VERSION, "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"})
     void aReleasedClusterBecomesShardedUnderLoad(String version) throws Exception {
         ReleasedArchive archive = ReleasedArchive.unpack(version + "/cluster", directory);
         boolean isFirst = version.equals(FIRST_VERSION);
