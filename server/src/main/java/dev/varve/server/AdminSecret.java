@@ -3,7 +3,7 @@ package dev.varve.server;
 import dev.varve.commands.users.Secret;
 import dev.varve.storage.format.FileName;
 import dev.varve.storage.io.Environment;
-import dev.varve.storage.io.PrivateFile;
+import dev.varve.storage.io.PrivateFiles;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -36,7 +36,7 @@ final class AdminSecret {
         String secret = Secret.generate(environment.random());
         Path file = data.resolve(FileName.ADMIN_SECRET);
         try {
-            PrivateFile.write(
+            PrivateFiles.writeSecret(
                     file,
                     data.resolve(FileName.ADMIN_SECRET + FileName.TEMPORARY_SUFFIX),
                     url(address, tls) + "\n" + secret + "\n");

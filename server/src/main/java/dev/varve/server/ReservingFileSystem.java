@@ -83,8 +83,14 @@ final class ReservingFileSystem implements FileSystem {
     }
 
     @Override
-    public void createPrivateDirectory(Path directory) throws IOException {
-        files.createPrivateDirectory(directory);
+    public void createOwnerOnlyDirectory(Path directory) throws IOException {
+        files.createOwnerOnlyDirectory(directory);
+    }
+
+    @Override
+    public void restrictEntries(Path directory) throws IOException {
+        makeRoom.run();
+        files.restrictEntries(directory);
     }
 
     @Override

@@ -133,6 +133,7 @@ final class Rules {
         rules.put("sockets", sockets());
         rules.put("clock", clock());
         rules.put("files", files());
+        rules.put("private files", privateFiles());
         rules.put("threads", threads());
         rules.put("randomness", randomness());
         rules.put("terminal", terminal());
@@ -241,6 +242,24 @@ final class Rules {
                 "dev.varve.examples..",
                 "dev.varve.testkit..",
                 "dev.varve.transfer..");
+    }
+
+    /** Temporary files of the JDK are for their owner only, so any class may create them. */
+    private static ArchRule privateFiles() {
+        return noClasses()
+                .that()
+                .resideOutsideOfPackages(ADAPTER, "dev.varve.bench..", "dev.varve.examples..", "dev.varve.testkit..")
+                .and()
+                // These write no values: the audit log with mode 0640, a chart of latencies, and an open descriptor.
+                .haveNameNotMatching(".*\\.(AuditFile|BenchCommand|StandardOutput)")
+                .should()
+                .accessTargetWhere(calls(
+                                "java.nio.file.Files",
+                                "create(File|Director.*)|write(String)?|copy|new(OutputStream|BufferedWriter)")
+                        .or(calls("java.nio.file.StandardOpenOption", "CREATE(_NEW)?"))
+                        .or(calls("java.io.File", "mkdirs?|createNewFile|createTempFile"))
+                        .or(calls("java.io.File(OutputStream|Writer)", "<init>")))
+                .because("dev.varve.storage.io.PrivateFiles creates files, so that other users cannot read them");
     }
 
     private static ArchRule threads() {

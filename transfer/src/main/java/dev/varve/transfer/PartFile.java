@@ -1,6 +1,7 @@
 package dev.varve.transfer;
 
 import dev.varve.storage.io.DiskFileSystem;
+import dev.varve.storage.io.PrivateFiles;
 import java.io.BufferedOutputStream;
 import java.io.FilterOutputStream;
 import java.io.IOException;
@@ -12,7 +13,6 @@ import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
 import java.util.Objects;
 
 /** A file that bears the suffix {@code .part} until it is whole and on the disk. */
@@ -38,7 +38,7 @@ public final class PartFile extends FilterOutputStream {
      */
     public static PartFile create(Path file) throws IOException {
         Path part = file.resolveSibling(file.getFileName() + ".part");
-        FileChannel channel = FileChannel.open(part, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+        FileChannel channel = PrivateFiles.open(part);
         try {
             // Who had it until now may have given it its name, so that it must not be touched.
             if (!lock(channel) || !Files.exists(part)) {

@@ -132,10 +132,13 @@ public final class DirectoryRepository implements Repository {
             }
         }
         if (name.equals(Marker.OBJECT) || name.startsWith(CREATION_LOCK)) {
-            files.createPrivateDirectory(root);
+            files.createOwnerOnlyDirectory(root);
         } else if (!files.exists(root.resolve(Marker.OBJECT))) {
             // Otherwise backups would go to the empty mount point of a disk that was unmounted meanwhile.
             throw new NoSuchFileException(root.resolve(Marker.OBJECT).toString());
+        }
+        if (durable.isEmpty() && files.exists(root.resolve(Marker.OBJECT))) {
+            files.restrictEntries(root);
         }
         files.createDirectories(folder);
         // A killed command may have made these directories without an fsync.

@@ -53,7 +53,7 @@ final class Downloads implements AutoCloseable {
         this.directory = parent.resolve(PREFIX + context.randomId());
 
         try {
-            files.createPrivateDirectory(directory);
+            files.createOwnerOnlyDirectory(directory);
             removeAbandoned(parent);
         } catch (IOException e) {
             throw unusable(e);

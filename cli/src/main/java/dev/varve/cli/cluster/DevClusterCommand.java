@@ -13,13 +13,13 @@ import dev.varve.client.ClientOptions;
 import dev.varve.client.VarveClient;
 import dev.varve.client.VarveException;
 import dev.varve.protocol.Routes;
+import dev.varve.storage.io.PrivateFiles;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.net.BindException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -187,7 +187,8 @@ public final class DevClusterCommand implements Callable<Integer> {
 
     private Process start(int node) throws IOException {
         Path directory = data.resolve("n" + node);
-        Files.createDirectories(directory);
+        PrivateFiles.createDirectories(directory);
+        PrivateFiles.open(log(node)).close();
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(ManagementFactory.getRuntimeMXBean().getInputArguments());

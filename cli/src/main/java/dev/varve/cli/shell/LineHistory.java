@@ -1,10 +1,9 @@
 package dev.varve.cli.shell;
 
 import dev.varve.cli.Paths;
+import dev.varve.storage.io.PrivateFiles;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
 import java.util.regex.Pattern;
 import org.jline.reader.impl.history.DefaultHistory;
@@ -30,11 +29,8 @@ final class LineHistory extends DefaultHistory {
             throw new IOException("There is no home directory");
         }
         Path file = state.resolve("varve").resolve("shell-history");
-        Files.createDirectories(state.resolve("varve"));
-        if (!Files.exists(file)) {
-            Files.createFile(file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
-        }
-        Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
+        PrivateFiles.createDirectories(state.resolve("varve"));
+        PrivateFiles.touchOwnerOnly(file);
         return file;
     }
 

@@ -66,6 +66,9 @@ public final class StoreDirectory implements Closeable {
         this.there = FileName.parseAll(names);
         files().syncDirectory(path); // An earlier process may have changed names without this.
         Optional<FileName> current = Manifest.find(there);
+        if (current.isPresent()) { // Otherwise the entries may be somebody else's.
+            files().restrictEntries(path);
+        }
         this.manifest = current.isPresent() ? Manifest.open(files(), path, current.get(), there) : create(founder);
     }
 

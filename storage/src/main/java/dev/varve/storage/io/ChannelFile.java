@@ -42,7 +42,8 @@ final class ChannelFile implements StoreFile {
      * the blocking call, which the caller can do without a switch of threads.
      */
     private static AsynchronousFileChannel open(Path file, OpenOption... options) throws IOException {
-        return AsynchronousFileChannel.open(file, Set.of(options), WINDOWS ? null : CALLING_THREAD);
+        return AsynchronousFileChannel.open(
+                file, Set.of(options), WINDOWS ? null : CALLING_THREAD, PrivateFiles.ofFile(file));
     }
 
     /**

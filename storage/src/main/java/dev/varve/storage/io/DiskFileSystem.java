@@ -16,8 +16,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
-import java.nio.file.attribute.FileAttribute;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -112,20 +110,15 @@ public final class DiskFileSystem implements FileSystem {
 
     @Override
     public void createDirectories(Path directory) throws IOException {
-        createDirectory(directory);
+        createDirectory(directory, false);
     }
 
     @Override
-    public void createPrivateDirectory(Path directory) throws IOException {
-        if (directory.getFileSystem().supportedFileAttributeViews().contains("posix")) {
-            createDirectory(
-                    directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-        } else {
-            createDirectory(directory);
-        }
+    public void createOwnerOnlyDirectory(Path directory) throws IOException {
+        createDirectory(directory, true);
     }
 
-    private void createDirectory(Path directory, FileAttribute<?>... attributes) throws IOException {
+    private void createDirectory(Path directory, boolean ownerOnly) throws IOException {
         Path absolute = directory.toAbsolutePath();
         if (Files.isDirectory(absolute)) {
             return;
@@ -135,7 +128,11 @@ public final class DiskFileSystem implements FileSystem {
             createDirectories(parent);
         }
         try {
-            Files.createDirectory(absolute, attributes);
+            if (ownerOnly) {
+                PrivateFiles.createOwnerOnlyDirectory(absolute);
+            } else {
+                PrivateFiles.createDirectory(absolute);
+            }
         } catch (FileSystemException e) {
             if (!Files.isDirectory(absolute)) { // Otherwise another thread or process has just created it.
                 throw parent == null ? e : cause(e, parent, 1);
@@ -144,6 +141,11 @@ public final class DiskFileSystem implements FileSystem {
         if (parent != null) {
             syncDirectory(parent);
         }
+    }
+
+    @Override
+    public void restrictEntries(Path directory) throws IOException {
+        PrivateFiles.restrictEntries(directory);
     }
 
     @Override
@@ -228,7 +230,7 @@ public final class DiskFileSystem implements FileSystem {
     public AutoCloseable lock(Path file) throws IOException {
         synchronized (LOCKED) {
             try {
-                Files.createFile(file);
+                Files.createFile(file, PrivateFiles.ofFile(file));
             } catch (FileAlreadyExistsException e) {
                 // Perhaps since just now: another process may start at the same time.
             }

@@ -5,7 +5,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/** The file operations that a store needs. Thread-safe. */
+/**
+ * The file operations that a store needs. New files and directories are {@linkplain PrivateFiles private}.
+ * Thread-safe.
+ */
 public interface FileSystem {
 
     /**
@@ -65,9 +68,16 @@ public interface FileSystem {
     void createDirectories(Path directory) throws IOException;
 
     /** Like {@link #createDirectories}, but the last directory is created with mode 0700 where there are modes. */
-    default void createPrivateDirectory(Path directory) throws IOException {
+    default void createOwnerOnlyDirectory(Path directory) throws IOException {
         createDirectories(directory);
     }
+
+    /**
+     * Takes all rights of other users from the files and subdirectories of a directory, as an earlier version or a copy
+     * may have left them. Skips symbolic links, and names that begin with a dot. The directory itself keeps its mode,
+     * unless an entry cannot be changed.
+     */
+    default void restrictEntries(Path directory) throws IOException {}
 
     /** Deletes a file or an empty directory. Open {@link StoreFile}s of a file stay usable. */
     void delete(Path file) throws IOException;

@@ -37,9 +37,6 @@ final class LinuxCalls {
 
     private static final int O_CLOEXEC = 0x80000;
 
-    /** Readable and writable for all users that the process's umask allows, as with Java's channels. */
-    private static final int MODE = 0666;
-
     private static final int RWF_NOWAIT = 8;
     private static final int RWF_DONTCACHE = 0x80;
     private static final int SEEK_END = 2;
@@ -145,7 +142,7 @@ final class LinuxCalls {
             return call(s -> {
                 int number;
                 do {
-                    number = LinuxFunctions.open(s.state, path, flags | O_CLOEXEC, MODE);
+                    number = LinuxFunctions.open(s.state, path, flags | O_CLOEXEC, PrivateFiles.FILE_MODE);
                 } while (number < 0 && s.errno() == EINTR);
                 return opened(s, file, number);
             });

@@ -85,7 +85,7 @@ public final class OverlayFiles implements FileSystem, Closeable {
         FileSystem files = below.files();
         Path directory = scratch.resolve(
                 "varve-" + HexFormat.of().toHexDigits(below.random().nextLong()));
-        files.createPrivateDirectory(directory);
+        files.createOwnerOnlyDirectory(directory);
         try {
             Path path = directory.resolve("scratch");
             StoreFile file = files.create(path);

@@ -1,10 +1,12 @@
 package dev.varve.transfer.files;
 
+import dev.varve.storage.io.PrivateFiles;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.exporter.FileSink;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.channels.Channels;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -24,7 +26,7 @@ public final class DirectorySink implements FileSink {
     private @Nullable Path lastParent;
 
     public DirectorySink(Path directory, boolean overwrite) throws IOException {
-        Files.createDirectories(directory);
+        PrivateFiles.createDirectories(directory);
         this.root = directory.toRealPath();
         this.rootBytes = PathKeys.key(Path.of("/"), root).length + 1; // With the slash before it.
         this.overwrite = overwrite;
@@ -59,8 +61,10 @@ public final class DirectorySink implements FileSink {
             throw new TransferException(
                     "The file " + file + " is a symbolic link, which export does not follow. Remove it.");
         }
-        try (OutputStream out =
-                overwrite ? Files.newOutputStream(file) : Files.newOutputStream(file, StandardOpenOption.CREATE_NEW)) {
+        try (OutputStream out = Channels.newOutputStream(
+                overwrite
+                        ? PrivateFiles.open(file, StandardOpenOption.TRUNCATE_EXISTING)
+                        : PrivateFiles.create(file))) {
             value.transferTo(out);
             return null;
         } catch (FileAlreadyExistsException e) {
@@ -92,7 +96,7 @@ public final class DirectorySink implements FileSink {
         if (Files.exists(directory, LinkOption.NOFOLLOW_LINKS)) {
             return false;
         }
-        Files.createDirectory(directory);
+        PrivateFiles.createDirectory(directory);
         return true;
     }
 

@@ -1,5 +1,6 @@
 package dev.varve.transfer.importer;
 
+import dev.varve.storage.io.PrivateFiles;
 import dev.varve.storage.io.Ticker;
 import dev.varve.transfer.PartFile;
 import dev.varve.transfer.TransferException;
@@ -100,10 +101,9 @@ public final class Journal implements AutoCloseable {
     public static Journal open(Path file, String fingerprint, boolean restart, Ticker ticker) throws IOException {
         Path directory = file.toAbsolutePath().getParent();
         if (directory != null) {
-            Files.createDirectories(directory);
+            PrivateFiles.createDirectories(directory);
         }
-        FileChannel channel =
-                FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
+        FileChannel channel = PrivateFiles.open(file, StandardOpenOption.READ);
         try {
             if (!PartFile.lock(channel)) {
                 throw new TransferException("Another import is using the journal " + file
