@@ -47,7 +47,7 @@ public final class DiskFileSystem implements FileSystem {
         return INSTANCE;
     }
 
-    /** Returns a file system that uses channels only, as on systems without {@link LinuxCalls}. For tests. */
+    /** Returns a file system that uses channels only, as on systems without {@link LinuxCalls}. */
     public static DiskFileSystem byChannels() {
         return new DiskFileSystem(null);
     }

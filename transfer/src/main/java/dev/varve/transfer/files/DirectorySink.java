@@ -1,5 +1,7 @@
 package dev.varve.transfer.files;
 
+import dev.varve.storage.io.DiskFileSystem;
+import dev.varve.storage.io.FileSystem;
 import dev.varve.storage.io.PrivateFiles;
 import dev.varve.transfer.TransferException;
 import dev.varve.transfer.exporter.FileSink;
@@ -23,10 +25,18 @@ public final class DirectorySink implements FileSink {
     private final boolean overwrite;
     private final int rootBytes;
     private final Folders folders = new Folders();
+    private final PendingSyncs syncs;
     private @Nullable Path lastParent;
 
     public DirectorySink(Path directory, boolean overwrite) throws IOException {
-        PrivateFiles.createDirectories(directory);
+        // Only channels can open a file whose name is not valid in the encoding of the locale.
+        this(directory, overwrite, DiskFileSystem.byChannels());
+    }
+
+    /** @param files makes the directory and its files durable */
+    DirectorySink(Path directory, boolean overwrite, FileSystem files) throws IOException {
+        files.createDirectories(directory);
+        this.syncs = new PendingSyncs(files);
         this.root = directory.toRealPath();
         this.rootBytes = PathKeys.key(Path.of("/"), root).length + 1; // With the slash before it.
         this.overwrite = overwrite;
@@ -66,10 +76,11 @@ public final class DirectorySink implements FileSink {
                         ? PrivateFiles.open(file, StandardOpenOption.TRUNCATE_EXISTING)
                         : PrivateFiles.create(file))) {
             value.transferTo(out);
-            return null;
         } catch (FileAlreadyExistsException e) {
             throw new TransferException("The file " + file + " exists already. Use --overwrite to replace it.", e);
         }
+        syncs.add(file);
+        return null;
     }
 
     /** Makes the directory and those above it; returns false if one of them is a file. */
@@ -97,6 +108,7 @@ public final class DirectorySink implements FileSink {
             return false;
         }
         PrivateFiles.createDirectory(directory);
+        syncs.add(directory);
         return true;
     }
 
@@ -111,7 +123,9 @@ public final class DirectorySink implements FileSink {
     }
 
     @Override
-    public void finish() {}
+    public void finish() throws IOException {
+        syncs.sync();
+    }
 
     @Override
     public void close() {}
