@@ -13,7 +13,6 @@ import dev.varve.backup.format.BackupException;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.Times;
-import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.commands.shards.Descriptor;
 import java.io.IOException;
@@ -26,14 +25,12 @@ import java.util.function.Predicate;
 /** Finds a moment in a repository that has shards. A moment before they were enabled gives one ordinary store. */
 final class ClusterSearch {
 
-    private final ProgressListener progress;
     private final ClusterCatalog catalog;
 
     /** The last piece of each timeline, by shard. */
     private final Map<Integer, List<PieceName>> ends = new HashMap<>();
 
-    ClusterSearch(OpenRepository repository, ProgressListener progress) throws IOException {
-        this.progress = progress;
+    ClusterSearch(OpenRepository repository) throws IOException {
         // Listed first, so that the catalog has these pieces even if a running command adds more.
         ends.put(Descriptor.ROOT, RestorePlan.timelineEnds(repository));
         for (int shard : repository.shards()) {
@@ -97,7 +94,7 @@ final class ClusterSearch {
         if (catalog.periods().stream()
                 .allMatch(period -> time.isAfter(period.to()) && !RestorePlan.covers(period, time))) {
             Plan plan = latest();
-            progress.note(RestorePlan.endsBefore(last, time));
+            RestorePlan.requireIdleUntil(catalog.root().repository(), last, time);
             return plan;
         }
         Moments period = RestorePlan.periodWith(catalog.periods(), time);

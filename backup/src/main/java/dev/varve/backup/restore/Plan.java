@@ -18,7 +18,7 @@ sealed interface Plan permits RestorePlan, ClusterPlan {
      */
     static Plan find(OpenRepository repository, Moment moment, ProgressListener progress) throws IOException {
         if (ClusterCatalog.hasShards(repository)) {
-            return new ClusterSearch(repository, progress).find(moment);
+            return new ClusterSearch(repository).find(moment);
         }
         RestorePlan plan = RestorePlan.find(repository, moment, progress);
         if (plan.backup().cut() != null) { // The root alone has no keys.

@@ -11,12 +11,14 @@ import dev.varve.backup.format.BackupException;
 import dev.varve.backup.format.BackupFile;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.format.IdleMark;
 import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.storage.format.ClusterLevel;
 import java.io.IOException;
+import java.io.InputStream;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -70,7 +72,7 @@ record RestorePlan(
             case Moment.AtTime(Instant time)
             when isAfterTheEnd(catalog, time) -> {
                 RestorePlan plan = latest(catalog, ends, progress);
-                progress.note(endsBefore(last, time));
+                requireIdleUntil(repository, last, time);
                 yield plan;
             }
             case Moment.AtTime(Instant time) -> {
@@ -82,9 +84,26 @@ record RestorePlan(
         };
     }
 
-    static String endsBefore(Moments last, Instant time) {
-        return "Warning: the repository ends at " + Times.show(last.to()) + ", before " + Times.show(time)
-                + ". Its last write is restored.";
+    /** Refuses a time after the last period, unless the archiver has recorded that nothing was written until then. */
+    static void requireIdleUntil(OpenRepository repository, Moments last, Instant time) throws IOException {
+        Instant end = last.to();
+        try (InputStream in = repository.read(IdleMark.OBJECT)) {
+            IdleMark mark = IdleMark.read(in);
+            if (mark.incarnation() == last.incarnation() && mark.revision() <= last.lastRevision()) {
+                end = Times.later(end, mark.until());
+            }
+        } catch (DamagedObjectException e) {
+            // A missing or damaged mark proves nothing.
+        }
+        if (time.isAfter(end.plus(ROUNDING))) {
+            throw afterTheEnd("The time " + Times.show(time), last, end);
+        }
+    }
+
+    private static BackupException afterTheEnd(String moment, Moments last, Instant end) {
+        return new BackupException(moment + " is after the end of the repository. Its last moment is "
+                + option(last, last.lastRevision(), end) + ". To restore that moment, give --to latest. If the store"
+                + " still runs, 'varve backup run' archives its later writes.");
     }
 
     /** The last period may be dated too early. An earlier time must not restore it then. */
@@ -180,6 +199,7 @@ record RestorePlan(
         if (periods.isEmpty()) {
             throw notCovered(
                     "The time " + Times.show(time),
+                    all.getLast(),
                     all.stream().filter(period -> period.to().isBefore(time)).max(Comparator.comparing(Moments::to)),
                     all.stream()
                             .filter(period -> period.from().isAfter(time))
@@ -237,6 +257,7 @@ record RestorePlan(
         if (periods.isEmpty()) {
             throw notCovered(
                     "The state after revision " + BackupName.revisionText(moment.incarnation(), revision),
+                    all.getLast(),
                     same.stream()
                             .filter(period -> period.lastRevision() < revision)
                             .max(Comparator.comparingLong(Moments::lastRevision)),
@@ -281,7 +302,10 @@ record RestorePlan(
     }
 
     private static BackupException notCovered(
-            String moment, Optional<? extends Moments> before, Optional<? extends Moments> after) {
+            String moment, Moments last, Optional<? extends Moments> before, Optional<? extends Moments> after) {
+        if (after.isEmpty() && before.filter(last::equals).isPresent()) {
+            return afterTheEnd(moment, last, last.to());
+        }
         String where = before.isEmpty()
                 ? " is before the first backup."
                 : after.isEmpty() ? " is after the end of the repository." : " is in a gap of the repository.";

@@ -6,6 +6,7 @@ import dev.varve.backup.catalog.Moments;
 import dev.varve.backup.format.Backup;
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.format.BackupName;
+import dev.varve.backup.format.IdleMark;
 import dev.varve.backup.format.PieceName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.repository.OpenRepository;
@@ -45,6 +46,9 @@ public final class BackupRun {
 
     /** The time between checks that the repository still has what the status says. */
     private static final Duration REPOSITORY_CHECKS = Duration.ofSeconds(30);
+
+    /** The shortest time between two {@link IdleMark}s. */
+    private static final Duration IDLE_MARKS = Duration.ofSeconds(1);
 
     private static final Duration RETRY_MAX = Duration.ofMinutes(10);
     private static final Duration STOP_WAIT = Duration.ofSeconds(5);
@@ -112,6 +116,7 @@ public final class BackupRun {
     private int failures;
 
     private volatile @Nullable Duration verificationCheckDue;
+    private volatile @Nullable Duration idleMarkDue;
     private volatile boolean surveyDue;
 
     /** Only {@link #check} uses these: when it is due, and the piece that its next round looks for. */
@@ -176,9 +181,10 @@ public final class BackupRun {
         if (end != null && !isAnchored()) {
             survey();
         }
-        if (end == null || !isAnchored()) {
+        if (open == null || end == null || !isAnchored()) {
             throw new BackupException("The log archive does not continue a complete backup.");
         }
+        markIdle(open);
         return end;
     }
 
@@ -208,8 +214,29 @@ public final class BackupRun {
         if (open == null || !open.archiver().hasTimeline()) {
             return schedule.interval();
         }
-        archiving.attempt(() -> open.archiver().step(schedule.interval()), () -> !isAccepted());
+        archiving.attempt(() -> step(open), () -> !isAccepted());
         return open.archiver().isBehind() ? Duration.ZERO : schedule.interval();
+    }
+
+    private void step(Opened open) throws IOException {
+        ClusterArchiver archiver = open.archiver();
+        Long settled = archiver.settledRevision();
+        archiver.step(schedule.interval());
+        if (Objects.equals(settled, archiver.settledRevision()) && isDue(idleMarkDue)) {
+            markIdle(open);
+        }
+    }
+
+    /** Lets a restore reach the time since the last archived write. */
+    private void markIdle(Opened open) throws IOException {
+        ClusterArchiver archiver = open.archiver();
+        Instant until = archiver.until();
+        Long revision = archiver.settledRevision(); // Read second, so that it includes all writes before that time.
+        Long incarnation = archiver.root().incarnation();
+        if (until != null && revision != null && incarnation != null && isAnchored()) {
+            open.repository().write(IdleMark.OBJECT, new IdleMark(incarnation, revision, until)::writeTo);
+            idleMarkDue = after(IDLE_MARKS);
+        }
     }
 
     /** Reports the status to the nodes, and returns the time until the next report. */
@@ -349,7 +376,7 @@ public final class BackupRun {
 
     /**
      * Returns whether a verification has changed its records since the last survey. Looks only now and then, and only
-     * if the archive grows, because an idle server must cause no requests to the repository.
+     * if the archive grows, because an idle server should cause few requests to the repository.
      */
     private boolean wasVerified() throws IOException {
         Opened open = opened;

@@ -219,6 +219,31 @@ class ClusterRestoreTest {
     }
 
     @Test
+    @Tag("proof")
+    void aTimeIsRefusedUntilEveryShardIsArchivedUpToIt() throws IOException {
+        start();
+        ShardedStores.Spanning slow = requireNonNull(cluster.begin(changes("b", "o")));
+        slow.step();
+        slow.step();
+        write();
+        clock.advance(Duration.ofSeconds(1));
+        Moment unsettled = new Moment.AtTime(clock.instant());
+        archive();
+        archive();
+        assertThatThrownBy(() -> restore(unsettled)).hasMessageContainingAll("is after the end", "--to latest");
+
+        slow.step();
+        archive();
+        archive();
+        archive();
+        clock.advance(Duration.ofHours(1));
+        Moment idle = new Moment.AtTime(clock.instant());
+        assertThatThrownBy(() -> restore(idle)).hasMessageContainingAll("is after the end", "--to latest");
+        archive();
+        assertThat(restore(idle)).isEqualTo(cluster.expected(Long.MAX_VALUE));
+    }
+
+    @Test
     void aNodeGetsTheLagOfTheOldClusterBehindItsWallClock() throws IOException {
         start();
         cluster.putExpiring("b", Times.micros(clock.instant().plus(Duration.ofMinutes(30))));

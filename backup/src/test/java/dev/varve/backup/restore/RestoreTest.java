@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.backup.catalog.Catalog;
 import dev.varve.backup.format.Backup;
+import dev.varve.backup.format.IdleMark;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Description;
 import dev.varve.backup.format.Marker;
@@ -196,15 +197,59 @@ class RestoreTest {
     }
 
     @Test
-    void aTimeAfterTheEndGivesTheLastWriteWithAWarning() throws IOException {
+    void aTimeAfterTheEndIsRefusedWithTheLastMoment() throws IOException {
         writeSixKeys();
-        try (Restored restored = source.restore(new Moment.AtTime(source.now().plus(MINUTE)))) {
-            assertThat(restored.keys()).endsWith("f");
-            assertThat(restored.notes())
-                    .singleElement()
-                    .asString()
-                    .contains("the repository ends at", "Its last write is restored");
-        }
+        String last = Times.show(Catalog.read(source.repository()).periods().getLast().to());
+        source.pass(MINUTE);
+        source.put("not archived", "");
+        Moment late = new Moment.AtTime(source.now());
+
+        refused(late, "is after the end of the repository", last, "--to latest");
+        refused(source.revision(source.store.revision()), "is after the end of the repository", last, "--to latest");
+        assertThatThrownBy(() -> RestoredKeys.open(
+                        source.repository(),
+                        source.newMachine().environment(),
+                        DATA,
+                        RestoreOptions.to(late),
+                        new byte[0],
+                        ProgressListener.NONE))
+                .hasMessageContainingAll(last, "--to latest");
+    }
+
+    @Test
+    void anIdleStoreIsRestoredUpToTheLastRoundOfItsArchiver() throws IOException {
+        writeSixKeys();
+        source.pass(MINUTE);
+        Moment idle = new Moment.AtTime(source.now());
+        source.pass(MINUTE);
+        refused(idle, "is after the end");
+
+        source.archive();
+        source.pass(MINUTE);
+
+        assertThat(keys(idle)).isEqualTo("0abcdef");
+        String lastRound = Times.show(source.now().minus(MINUTE)).substring(0, "2026-01-01T00:00".length());
+        refused(new Moment.AtTime(source.now()), "is after the end", lastRound);
+    }
+
+    @Test
+    void theIdleMarkProvesNothingIfItIsDamagedOrTheWritesBeforeItAreMissing() throws IOException {
+        source.start();
+        source.put("a", "");
+        source.archive();
+        source.pass(MINUTE);
+        Moment idle = new Moment.AtTime(source.now());
+        source.archive();
+        assertThat(keys(idle)).isEqualTo("a");
+
+        source.objects.put(IdleMark.OBJECT, out -> out.write(1));
+        refused(idle, "is after the end");
+
+        source.pass(MINUTE);
+        source.archive();
+        assertThat(keys(idle)).isEqualTo("a");
+        source.machine.files().delete(source.objectsIn("log").getLast());
+        refused(idle, "is after the end");
     }
 
     @Test

@@ -50,7 +50,7 @@ class BackupRunTest {
     }
 
     @Test
-    void aPieceCostsOnePutAndOneGetAndAnIdleServerOnlyTheChecks() throws IOException {
+    void aPieceCostsOnePutAndOneGetAndSoDoesAnIdleRound() throws IOException {
         List<String> calls = new ArrayList<>();
         BackupRun run = scene.run(scene.repository.watchedBy(calls::add), null, scene.node);
         Scene.step(run);
@@ -62,7 +62,8 @@ class BackupRunTest {
         scene.clock.advance(Duration.ofHours(1));
         Instant idle = scene.clock.instant();
         Scene.step(run);
-        assertThat(calls).containsExactly("get " + Marker.OBJECT, "list backups");
+        assertThat(calls)
+                .containsExactly("get " + Marker.OBJECT, "put idle", "done idle", "get " + Marker.OBJECT, "list backups");
         assertThat(status().archive()).isAfter(idle);
         assertThat(status().backup())
                 .isEqualTo(scene.catalog().backups().getFirst().time());
