@@ -209,7 +209,7 @@ class BackupPageTest {
 
         assertThat(story.get(0)).as("the page restores the last write").endsWith(" --data data\n");
         String report = machines.await(story.get(0).stripTrailing() + " --to " + moment + "\n", "127.0.0.1");
-        assertThat(report).contains("3, as they were then. Changed since, check again: later");
+        assertThat(report).contains("3, as they were then", "later additions are not restored: later");
         machines.run(story.get(1), "127.0.0.1");
         machines.run(story.get(2), "127.0.0.2");
         machines.run(story.get(2), "127.0.0.3");

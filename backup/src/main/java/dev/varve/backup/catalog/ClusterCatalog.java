@@ -263,7 +263,7 @@ public final class ClusterCatalog {
     private Instant end(ClusterStart start) throws IOException {
         Period root = start.tracks().getFirst().period();
         if (start.at(start.lastRevision()).size() == 1) {
-            return root.to();
+            return start.lastRevision() < root.lastRevision() ? endBeforeLostLink(start, root) : root.to();
         }
         long offsetMicros = start.backup().offsetMicros();
         try {
@@ -278,6 +278,17 @@ public final class ClusterCatalog {
         Backup enabled = start.enabled();
         return Times.ofMicros(
                 Math.max(start.lastRevision(), enabled == null ? 0 : enabled.clusterMicros()) + offsetMicros);
+    }
+
+    /** The root's archive goes on after shards were enabled, but no longer has the keys. */
+    private Instant endBeforeLostLink(ClusterStart start, Period root) throws IOException {
+        Instant end = start.backup().time();
+        PieceStream pieces = root().pieces(root, start.backup().checkpoint().index());
+        for (StoredPiece piece;
+                (piece = pieces.next()) != null && piece.name().lastRevision() <= start.lastRevision(); ) {
+            end = piece.name().until();
+        }
+        return end;
     }
 
     /** True if any backup or archive is of a cluster with shards. */

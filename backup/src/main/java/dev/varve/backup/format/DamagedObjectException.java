@@ -5,31 +5,42 @@ public final class DamagedObjectException extends BackupException {
 
     private static final long serialVersionUID = 1L;
 
+    private enum Kind {
+        WRONG,
+        MISSING,
+        UNREADABLE
+    }
+
     private final String path;
     private final String state;
-    private final boolean missing;
+    private final Kind kind;
 
     /** @param reason a clause, such as "its SHA-256 does not match" */
     public DamagedObjectException(String object, String reason) {
-        this(object, false, "is damaged: " + reason);
+        this(object, Kind.WRONG, "is damaged: " + reason);
     }
 
-    private DamagedObjectException(String path, boolean missing, String state) {
+    private DamagedObjectException(String path, Kind kind, String state) {
         super("The object " + path + " " + state + ".");
         this.path = path;
         this.state = state;
-        this.missing = missing;
+        this.kind = kind;
     }
 
     /** Returns the exception for an object that does not exist. */
     public static DamagedObjectException missing(String object) {
-        return new DamagedObjectException(object, true, "is missing");
+        return new DamagedObjectException(object, Kind.MISSING, "is missing");
+    }
+
+    /** Returns the exception for an object that the device has failed to read. */
+    public static DamagedObjectException unreadable(String object, String error) {
+        return new DamagedObjectException(object, Kind.UNREADABLE, "is damaged: it cannot be read: " + error);
     }
 
     /** Returns the same finding, with the whole name of an object of a shard. */
     public DamagedObjectException in(int shard) {
         String whole = ShardFolder.path(shard, object());
-        return whole.equals(path) ? this : new DamagedObjectException(whole, missing, state);
+        return whole.equals(path) ? this : new DamagedObjectException(whole, kind, state);
     }
 
     /** The name of the object, without the folder of its shard. */
@@ -44,6 +55,11 @@ public final class DamagedObjectException extends BackupException {
 
     /** True if the object does not exist. */
     public boolean isMissing() {
-        return missing;
+        return kind == Kind.MISSING;
+    }
+
+    /** True if the device has failed to read the object. A later attempt may succeed. */
+    public boolean isUnreadable() {
+        return kind == Kind.UNREADABLE;
     }
 }

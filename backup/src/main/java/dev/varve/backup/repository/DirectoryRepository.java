@@ -164,7 +164,7 @@ public final class DirectoryRepository implements Repository {
                     return in.read(target, from, count);
                 } catch (IOException e) { // A bad sector spoils one object, and must not end a check of the others.
                     Pause.checkInterrupt();
-                    throw new DamagedObjectException(name, "it cannot be read: " + IoErrors.describe(e));
+                    throw DamagedObjectException.unreadable(name, IoErrors.describe(e));
                 }
             }
         };

@@ -2,6 +2,7 @@ package dev.varve.backup.restore;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.varve.backup.catalog.Track;
 import dev.varve.backup.format.BackupException;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.commands.Trim;
@@ -53,6 +54,7 @@ final class ClusterRestore {
     private long deletedKeys;
     private long expiringKeys;
     private int users;
+    private LaterUsers laterUsers;
 
     /** @param cluster null for one machine, which takes the name of the node whose root was backed up */
     ClusterRestore(
@@ -60,11 +62,7 @@ final class ClusterRestore {
             @Nullable NewCluster cluster,
             RestoreOptions options,
             Environment environment,
-            ProgressListener progress)
-            throws BackupException {
-        if (cluster != null) { // A drill restores any number of shards, and opens one at a time.
-            cluster.requireRoom(plan.shards().size());
-        }
+            ProgressListener progress) {
         this.plan = plan;
         this.cluster = cluster != null
                 ? cluster
@@ -73,9 +71,15 @@ final class ClusterRestore {
         this.environment = environment;
         this.progress = progress;
         this.moment = plan.moment();
+        this.laterUsers = LaterUsers.unread(options.users());
         SortedMap<Integer, Long> sizes = new TreeMap<>();
         plan.shards().forEach(shard -> sizes.put(shard, sizeBytes(shard)));
         this.places = this.cluster.deal(sizes);
+    }
+
+    /** Refuses if the servers could not hold the shards. */
+    void requireRoom() throws BackupException {
+        cluster.requireRoom(places.size());
     }
 
     private static String nameOf(String member) {
@@ -95,7 +99,7 @@ final class ClusterRestore {
         if (cluster.isFirst()) {
             groups.addFirst(Descriptor.ROOT);
         }
-        warnOfLimit(shards.size());
+        warnOfHeap(shards.size());
         long backupBytes = 0;
         long archiveBytes = 0;
         for (int group : groups) {
@@ -125,17 +129,15 @@ final class ClusterRestore {
                     deletedKeys,
                     expiringKeys,
                     users,
+                    laterUsers,
                     new RestoreResult.Share(cluster, shards, places.size()));
         }
     }
 
     /** The heap of this command stands for that of the server, which is unknown. */
-    private void warnOfLimit(int replicas) {
+    private void warnOfHeap(int replicas) {
         long heapBytes = replicas * NodeResources.HEAP_BYTES_OF_A_REPLICA;
-        if (replicas > NodeResources.REPLICAS_MAX) {
-            progress.note("Warning: a server holds at most " + NodeResources.REPLICAS_MAX + " replicas, and this"
-                    + " machine gets " + replicas + ". To run the cluster, restore it onto several with --nodes.");
-        } else if (heapBytes > environment.heapBytes()) {
+        if (heapBytes > environment.heapBytes()) {
             progress.note("Warning: the " + replicas + " shards of this machine need a server with a heap of "
                     + (heapBytes >> 20) + " MiB. Give it enough --memory, or name more --nodes.");
         }
@@ -148,7 +150,7 @@ final class ClusterRestore {
                 moment.revisionText(),
                 places.toString(),
                 options.deadlines().name(),
-                String.valueOf(options.dropUsers())));
+                options.users().name()));
         if (plan.groups().getFirst().catalog().lineage().names().stream()
                 .anyMatch(name -> name.incarnation() == incarnation)) {
             progress.note("Warning: a cluster has already run with this restore, and this node will join it without"
@@ -164,8 +166,12 @@ final class ClusterRestore {
             FrameEncoder frames = Trim.addTo(new FrameEncoder(0), ShardRanges.own(plan, shard, store.state()));
             if (shard == Descriptor.ROOT) {
                 moment = plan.moment(index);
-                users = Restore.countUsers(store.state());
                 store.jumpTo(replayed.nowMicros()); // The shards set their deadlines by this time, and follow the root.
+                if (options.users() == UserPolicy.APPLY_REMOVALS) {
+                    Track root = plan.groups().getFirst();
+                    laterUsers = LaterUsers.apply(replayed, root.catalog(), root.period(), moment, progress);
+                }
+                users = Restore.countUsers(store.state());
                 replaceCluster(store, node, frames);
             } else {
                 SystemTable.ATTEMPTS.delete(frames);
@@ -187,7 +193,7 @@ final class ClusterRestore {
         List<Descriptor> shards = ShardRanges.of(plan, root.state(), environment, node, progress);
         Stream.of(SystemTable.NODES, SystemTable.ADDRESSES, SystemTable.BALANCER, SystemTable.SHARDS, SystemTable.JOBS)
                 .forEach(table -> table.delete(frames));
-        if (options.dropUsers()) {
+        if (options.users() == UserPolicy.DROP) {
             SystemTable.USERS.delete(frames);
         }
         deleteStalePins(root.state(), shards, frames);

@@ -1,96 +1,135 @@
 package dev.varve.backup.restore;
 
-import dev.varve.backup.catalog.ArchivedEntry;
 import dev.varve.backup.catalog.Catalog;
-import dev.varve.backup.catalog.ClusterCatalog;
-import dev.varve.backup.catalog.EntryStream;
 import dev.varve.backup.catalog.Period;
-import dev.varve.backup.catalog.PieceStream;
-import dev.varve.backup.catalog.StoredPiece;
-import dev.varve.backup.format.DamagedObjectException;
+import dev.varve.backup.format.BackupException;
 import dev.varve.backup.progress.ProgressListener;
-import dev.varve.backup.repository.OpenRepository;
-import dev.varve.storage.format.FrameCursor;
+import dev.varve.commands.users.Right;
+import dev.varve.commands.users.User;
+import dev.varve.commands.users.UserRow;
+import dev.varve.storage.engine.StoreRestore;
+import dev.varve.storage.format.ClusterLevel;
+import dev.varve.storage.format.FrameEncoder;
 import dev.varve.storage.format.FrameKind;
-import dev.varve.storage.format.UserRows;
-import dev.varve.storage.log.LogEntry;
+import dev.varve.storage.format.Frames;
+import dev.varve.storage.format.UnsupportedVersionException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
-import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The users that the log archive changes after a restored moment. The restore has undone these changes, so a secret
- * that was removed since then works again.
+ * The changes of users after a restored moment. All lists are in the order of the names.
  *
- * @param names the added, changed and removed users, in alphabetical order
- * @param complete false if the archive has gaps or damage after the moment, which may hide further changes
+ * @param names the users that were added, changed or removed since the moment
+ * @param applied the {@link Revocations} that the restored store has
+ * @param undone the users that lack a later addition
+ * @param complete false if a gap or damage may hide further changes, or if they were not read
+ * @param administrators the restored users with the right {@code admin}
+ * @param locked true if the applied changes leave none of them a valid secret
  */
-public record LaterUsers(List<String> names, boolean complete) {
+public record LaterUsers(
+        List<String> names,
+        List<UserDifference> applied,
+        List<String> undone,
+        boolean complete,
+        List<String> administrators,
+        boolean locked) {
 
-    /** Reads the whole archive after the moment. */
-    public static LaterUsers find(OpenRepository repository, RestoredMoment moment, ProgressListener progress)
+    /** Returns the result of a restore that does not look for later changes. */
+    static LaterUsers unread(UserPolicy policy) {
+        return new LaterUsers(List.of(), List.of(), List.of(), policy == UserPolicy.DROP, List.of(), false);
+    }
+
+    /**
+     * Writes the later removals into an unfinished store.
+     *
+     * @param catalog that of the root
+     * @param period the period that has the moment
+     */
+    static LaterUsers apply(
+            ReplayedStore replayed, Catalog catalog, Period period, RestoredMoment moment, ProgressListener progress)
             throws IOException {
-        boolean sharded = ClusterCatalog.hasShards(repository);
-        Catalog catalog = sharded ? ClusterCatalog.read(repository).root() : Catalog.read(repository);
-        List<Period> later = catalog.periods().stream()
-                .filter(period -> period.incarnation() == moment.backup().incarnation()
-                        && period.lastRevision() > moment.revision()
-                        && !period.to().isBefore(moment.time()))
-                .toList();
-        List<Period> periods = sharded ? withoutRepetitions(later) : later;
-        long afterIndex = Math.max(0, moment.index() - 1); // The last entry may have been restored in part.
-        long totalBytes = 0;
-        for (Period period : periods) {
-            PieceStream pieces = catalog.pieces(period, start(period, afterIndex));
-            for (StoredPiece piece = pieces.next(); piece != null; piece = pieces.next()) {
-                totalBytes += piece.sizeBytes();
-            }
+        SortedMap<byte[], byte[]> rows = SystemTable.USERS.entries(replayed.state());
+        ArchivedUsers archived;
+        try {
+            archived = ArchivedUsers.read(catalog, period, moment, rows, replayed, progress);
+        } catch (UnsupportedVersionException e) {
+            throw new BackupException(
+                    "Cannot read which users and secrets were removed after the moment: " + e.getMessage()
+                            + ". Restore with a newer Varve, or give --old-users to restore the users as they were.",
+                    e);
         }
-        if (totalBytes > 0) {
-            progress.begin("Looking for later changes of users", totalBytes, ProgressListener.Unit.BYTES);
+        SortedMap<String, User> then = decode(rows);
+        List<SortedMap<String, User>> later =
+                archived.ends().stream().map(LaterUsers::decode).toList();
+        long nowMicros = replayed.nowMicros();
+        SortedMap<String, User> restored = Revocations.apply(then, later, nowMicros);
+        List<UserDifference> applied = differences(then, restored);
+        for (UserDifference difference : applied) {
+            write(replayed.store(), difference.name(), restored.get(difference.name()));
         }
-        Set<String> names = new TreeSet<>();
-        boolean complete = true;
-        for (Period period : periods) {
-            complete &= period.firstRevision() <= moment.revision();
+        return new LaterUsers(
+                namesThatDiffer(then, later),
+                applied,
+                namesThatDiffer(restored, later.isEmpty() ? later : List.of(later.getLast())),
+                archived.isComplete(),
+                restored.values().stream()
+                        .filter(user -> user.has(Right.Kind.ADMIN))
+                        .map(User::name)
+                        .toList(),
+                !applied.isEmpty() && !Revocations.hasAdministrator(restored, nowMicros));
+    }
+
+    /** Like a server, it takes a row that it cannot read for a user who may do nothing. */
+    private static SortedMap<String, User> decode(SortedMap<byte[], byte[]> rows) {
+        SortedMap<String, User> users = new TreeMap<>();
+        users.put(User.ANONYMOUS, User.administrator(User.ANONYMOUS));
+        rows.forEach((key, value) -> {
+            String name = new String(key, 1, key.length - 1, StandardCharsets.US_ASCII);
             try {
-                EntryStream entries = catalog.entries(period, start(period, afterIndex), progress);
-                for (ArchivedEntry archived = entries.next(); archived != null; archived = entries.next()) {
-                    collect(archived.entry(), moment.revision(), names);
-                }
-            } catch (DamagedObjectException e) {
-                progress.note("Warning: " + e.getMessage());
-                complete = false;
+                users.put(name, UserRow.decode(key, value, 0));
+            } catch (IllegalArgumentException e) {
+                users.put(name, new User(name, true, List.of(), List.of(), 0));
             }
-        }
-        return new LaterUsers(List.copyOf(names), complete);
+        });
+        return users;
     }
 
-    /** With shards, each backup has a short period of its own, which mostly lies within that of the archive. */
-    private static List<Period> withoutRepetitions(List<Period> periods) {
-        return periods.stream()
-                .filter(period -> periods.stream()
-                        .noneMatch(other -> other.firstRevision() < period.firstRevision()
-                                && other.lastRevision() >= period.lastRevision()))
+    private static List<UserDifference> differences(SortedMap<String, User> before, SortedMap<String, User> after) {
+        SortedSet<String> names = new TreeSet<>(before.keySet());
+        names.addAll(after.keySet());
+        return names.stream()
+                .map(name -> UserDifference.of(name, before.get(name), after.get(name)))
+                .filter(difference -> !difference.isEmpty())
                 .toList();
     }
 
-    private static long start(Period period, long afterIndex) {
-        return period.groups().isEmpty()
-                ? period.lastIndex()
-                : Math.max(afterIndex, period.groups().getFirst().firstIndex() - 1);
+    private static List<String> namesThatDiffer(SortedMap<String, User> users, List<SortedMap<String, User>> others) {
+        return others.stream()
+                .flatMap(other -> differences(users, other).stream())
+                .map(UserDifference::name)
+                .distinct()
+                .sorted()
+                .toList();
     }
 
-    private static void collect(LogEntry entry, long afterRevision, Set<String> names) throws IOException {
-        long revision = entry.firstRevision() - 1;
-        FrameCursor frames = FrameCursor.plain(entry.payload());
-        while (frames.next()) {
-            revision = frames.revisionAfter(revision);
-            if (revision > afterRevision && frames.kind() != FrameKind.RANGE_DELETE && UserRows.changedBy(frames)) {
-                names.add(new String(frames.key(), 1, frames.keyLength() - 1, StandardCharsets.US_ASCII));
-            }
+    /** @param user null to remove the user */
+    private static void write(StoreRestore store, String name, @Nullable User user) throws IOException {
+        FrameEncoder frames = new FrameEncoder(0);
+        if (user == null) {
+            store.write(frames.add(FrameKind.DELETE, true, Frames.SYSTEM, UserRow.key(name), new byte[0]));
+            return;
         }
+        boolean needsLevel =
+                user.isAnonymous() || user.secrets().stream().anyMatch(secret -> secret.expiresMicros() != 0);
+        if (needsLevel && store.state().clusterLevel() < ClusterLevel.USERS) {
+            store.write(ClusterLevel.row(ClusterLevel.USERS));
+        }
+        store.write(frames.add(FrameKind.PUT, true, Frames.SYSTEM, UserRow.key(name), UserRow.encode(user)));
     }
 }

@@ -15,6 +15,7 @@ import dev.varve.backup.repository.OpenRepository;
 import dev.varve.storage.StoreOptions;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.engine.StoreRestore;
+import dev.varve.storage.files.CheckpointRows;
 import dev.varve.storage.files.ClockFile;
 import dev.varve.storage.files.RestoreDirectory;
 import dev.varve.storage.files.StateOptions;
@@ -35,6 +36,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.SortedMap;
 
 /** An open, unfinished store with exactly the state of a moment: a downloaded backup, and the entries after it. */
 final class ReplayedStore implements PastState {
@@ -294,6 +296,30 @@ final class ReplayedStore implements PastState {
                 new RestoredMoment(plan.backup().name(), time, end.lastIndex(), end.nextRevision() - 1),
                 Math.max(end.timeMicros(), Times.micros(asked) - offsetMicros),
                 offsetMicros);
+    }
+
+    /** Returns the rows that another backup has in a table. Downloads only the files that they need. */
+    SortedMap<byte[], byte[]> rowsOf(
+            OpenRepository repository, Description backup, SystemTable table, ProgressListener progress)
+            throws IOException {
+        byte[] buffer = new byte[COPY_BYTES];
+        CheckpointRows.Source source = (name, target) -> {
+            BackupFile file = backup.files().stream()
+                    .filter(each -> each.name().equals(name))
+                    .findAny()
+                    .orElseThrow(() -> DamagedObjectException.missing(name.toString()));
+            try (InputStream in = repository.read(file.object())) {
+                copy(in, target, buffer, progress);
+            }
+        };
+        try {
+            return CheckpointRows.read(
+                    environment.files(), directory.scratch(), backup.state(), source, table.start(), table.end());
+        } catch (CorruptionException e) {
+            throw e.isUnreadable()
+                    ? e
+                    : new DamagedObjectException(backup.backup().name().object(), e.reason());
+        }
     }
 
     StoreRestore store() {

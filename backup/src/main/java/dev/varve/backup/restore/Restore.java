@@ -34,7 +34,7 @@ public final class Restore {
 
     private Restore() {}
 
-    /** Restores a moment with its deadlines and users. */
+    /** Restores a moment with the {@linkplain RestoreOptions#to default options}. */
     public static RestoreResult run(OpenRepository repository, Environment environment, Path directory, Moment moment)
             throws IOException {
         return run(repository, environment, directory, RestoreOptions.to(moment), ProgressListener.NONE);
@@ -71,11 +71,36 @@ public final class Restore {
             @Nullable NewCluster cluster,
             ProgressListener progress)
             throws IOException {
+        return run(repository, environment, directory, options, cluster, true, progress);
+    }
+
+    /** Restores the latest moment with any number of shards, for a caller that opens one at a time. */
+    public static RestoreResult forDrill(
+            OpenRepository repository, Environment environment, Path directory, ProgressListener progress)
+            throws IOException {
+        return requireNonNull(
+                run(repository, environment, directory, RestoreOptions.to(Moment.LATEST), null, false, progress));
+    }
+
+    private static @Nullable RestoreResult run(
+            OpenRepository repository,
+            Environment environment,
+            Path directory,
+            RestoreOptions options,
+            @Nullable NewCluster cluster,
+            boolean forServer,
+            ProgressListener progress)
+            throws IOException {
         try {
             NodeRestore.requireEmpty(environment.files(), directory);
             return switch (Plan.find(repository, options.moment(), progress)) {
-                case ClusterPlan plan ->
-                    new ClusterRestore(plan, cluster, options, environment, progress).run(directory);
+                case ClusterPlan plan -> {
+                    ClusterRestore restore = new ClusterRestore(plan, cluster, options, environment, progress);
+                    if (forServer) {
+                        restore.requireRoom();
+                    }
+                    yield restore.run(directory);
+                }
                 case RestorePlan plan ->
                     cluster == null || cluster.isFirst()
                             ? restore(plan, environment, directory, options, progress)
@@ -95,14 +120,23 @@ public final class Restore {
             throws IOException {
         try (ReplayedStore replayed = ReplayedStore.open(plan, options.moment(), environment, directory, progress)) {
             StoreRestore store = replayed.store();
+            LaterUsers later = options.users() == UserPolicy.APPLY_REMOVALS
+                    ? LaterUsers.apply(replayed, plan.catalog(), plan.period(), replayed.moment(), progress)
+                    : LaterUsers.unread(options.users());
             int users = countUsers(store.state());
-            deleteRows(store, options.dropUsers());
+            deleteRows(store, options.users() == UserPolicy.DROP);
             DeadlineChanges deadlines = DeadlineChanges.apply(replayed, options.deadlines(), false, progress);
             long incarnation = store.state().manifestState().identity().incarnation();
             ClockFile.write(environment.files(), directory, replayed.lagMicros());
             store.finish();
             return new RestoreResult(
-                    replayed.moment(), incarnation, deadlines.deletedKeys(), deadlines.expiringKeys(), users, null);
+                    replayed.moment(),
+                    incarnation,
+                    deadlines.deletedKeys(),
+                    deadlines.expiringKeys(),
+                    users,
+                    later,
+                    null);
         }
     }
 

@@ -1,14 +1,10 @@
 package dev.varve.backup.restore;
 
-/**
- * What to restore.
- *
- * @param dropUsers true to delete all users, so that the store is open like a new one
- */
-public record RestoreOptions(Moment moment, DeadlinePolicy deadlines, boolean dropUsers) {
+/** What to restore. */
+public record RestoreOptions(Moment moment, DeadlinePolicy deadlines, UserPolicy users) {
 
-    /** Keeps deadlines and users. */
+    /** Keeps deadlines, and applies later removals of users. */
     public static RestoreOptions to(Moment moment) {
-        return new RestoreOptions(moment, DeadlinePolicy.KEEP, false);
+        return new RestoreOptions(moment, DeadlinePolicy.KEEP, UserPolicy.APPLY_REMOVALS);
     }
 }

@@ -380,7 +380,8 @@ record RestorePlan(
             if (name.level() > ClusterLevel.HIGHEST) {
                 throw new BackupException("The archived log needs a newer Varve: its cluster has level " + name.level()
                         + ", this program reads up to level " + ClusterLevel.HIGHEST + ". The latest moment that it can"
-                        + " restore is --to " + BackupName.revisionText(period.incarnation(), revision) + ".");
+                        + " restore is --to " + BackupName.revisionText(period.incarnation(), revision)
+                        + ". With --data, that needs --old-users.");
             }
             index = name.lastIndex();
             revision = name.lastRevision();

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * @param incarnation the incarnation of the new store
  * @param deletedKeys keys that had a deadline at the moment, and were deleted
  * @param expiringKeys keys that still have a deadline
- * @param users the users at the moment, without {@code anonymous}, even if they were dropped; 0 on a node without them
+ * @param users the restored or dropped users, without {@code anonymous}; 0 on a node without them
  * @param share null unless the moment had shards. The counts of keys are then those of this node
  */
 public record RestoreResult(
@@ -18,6 +18,7 @@ public record RestoreResult(
         long deletedKeys,
         long expiringKeys,
         int users,
+        LaterUsers laterUsers,
         @Nullable Share share) {
 
     /**

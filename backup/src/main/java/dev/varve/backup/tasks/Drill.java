@@ -7,9 +7,7 @@ import dev.varve.backup.format.Times;
 import dev.varve.backup.progress.Pause;
 import dev.varve.backup.progress.ProgressListener;
 import dev.varve.backup.repository.OpenRepository;
-import dev.varve.backup.restore.Moment;
 import dev.varve.backup.restore.Restore;
-import dev.varve.backup.restore.RestoreOptions;
 import dev.varve.backup.restore.RestoreResult;
 import dev.varve.backup.restore.RestoredMoment;
 import dev.varve.backup.source.BackupStatus;
@@ -117,8 +115,7 @@ public final class Drill {
 
     private void restoreAndScrub(OpenRepository repository, Path directory) throws IOException {
         Environment environment = context.environment();
-        RestoreResult result =
-                Restore.run(repository, environment, directory, RestoreOptions.to(Moment.LATEST), context.progress());
+        RestoreResult result = Restore.forDrill(repository, environment, directory, context.progress());
         RestoredMoment moment = result.moment();
         restored = moment;
         if (result.share() != null) {

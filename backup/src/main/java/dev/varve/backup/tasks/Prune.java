@@ -62,8 +62,15 @@ public final class Prune {
      * @param pieces the number of pieces
      * @param sizeBytes the stored size of these files and pieces
      * @param kept the backups that stay, oldest first
+     * @param skippedShards the shards of which nothing is deleted, because a description cannot be read
      */
-    public record Result(List<BackupName> backups, long files, long pieces, long sizeBytes, List<Backup> kept) {
+    public record Result(
+            List<BackupName> backups,
+            long files,
+            long pieces,
+            long sizeBytes,
+            List<Backup> kept,
+            List<Integer> skippedShards) {
 
         public boolean isEmpty() {
             return backups.isEmpty() && files == 0 && pieces == 0;
@@ -79,6 +86,7 @@ public final class Prune {
     /** The whole names of the objects that a verification has found damaged or missing. */
     private final Set<String> damaged;
 
+    private final List<Integer> skippedShards = new ArrayList<>();
     private long pieces;
     private long sizeBytes;
 
@@ -191,7 +199,8 @@ public final class Prune {
                 groups.values().stream().mapToLong(group -> group.files.size()).sum(),
                 pieces,
                 sizeBytes,
-                kept);
+                kept,
+                List.copyOf(skippedShards));
     }
 
     /** Returns the backups that have the descriptions of their shards, and the logs up to their revision. */
@@ -286,6 +295,7 @@ public final class Prune {
                 context.progress()
                         .note("A description of shard " + shard()
                                 + " cannot be read, so nothing of that shard is pruned. Run 'varve backup verify'.");
+                skippedShards.add(shard());
                 files.clear();
                 marked.clear();
                 return;

@@ -106,6 +106,10 @@ final class ArchivedStore implements AutoCloseable {
 
     /** Writes one entry, which may have several writes and system rows. */
     long write(FrameEncoder frames) {
+        return write(store, frames);
+    }
+
+    static long write(Store store, FrameEncoder frames) {
         CompletableFuture<@Nullable StoreException> done = new CompletableFuture<>();
         store.writer()
                 .prepare(new WriteBatch(), frames, Durability.LEADER, (_, failure) -> done.complete(failure))

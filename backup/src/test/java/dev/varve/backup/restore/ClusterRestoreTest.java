@@ -25,14 +25,19 @@ import dev.varve.commands.shards.Descriptor;
 import dev.varve.commands.shards.GoneShards;
 import dev.varve.commands.shards.PinRow;
 import dev.varve.commands.shards.RestoredRow;
+import dev.varve.commands.users.User;
+import dev.varve.commands.users.UserRow;
 import dev.varve.storage.Order;
 import dev.varve.storage.Store;
 import dev.varve.storage.StoreOptions;
+import dev.varve.storage.engine.NodeResources;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.files.ClockFile;
 import dev.varve.storage.files.Founding;
 import dev.varve.storage.files.NodeRestore;
 import dev.varve.storage.format.DeadlineRow;
+import dev.varve.storage.format.FrameEncoder;
+import dev.varve.storage.format.FrameKind;
 import dev.varve.storage.format.Frames;
 import dev.varve.storage.io.Environment;
 import dev.varve.storage.versions.RangeItem;
@@ -201,8 +206,10 @@ class ClusterRestoreTest {
         clock.setForward(Duration.ofHours(1));
         SimulatedEnvironment target = newMachine();
 
-        RestoreResult result =
-                restore(target, new RestoreOptions(Moment.LATEST, policy, false), new NewCluster(NODES, "y", "id"));
+        RestoreResult result = restore(
+                target,
+                new RestoreOptions(Moment.LATEST, policy, UserPolicy.APPLY_REMOVALS),
+                new NewCluster(NODES, "y", "id"));
 
         assertThat(requireNonNull(result).deletedKeys()).isEqualTo(policy == DeadlinePolicy.KEEP ? 1 : 0);
         Path path = NodeRestore.stores(target.environment(), DATA).getFirst();
@@ -241,6 +248,86 @@ class ClusterRestoreTest {
         assertThatThrownBy(() -> restore(idle)).hasMessageContainingAll("is after the end", "--to latest");
         archive();
         assertThat(restore(idle)).isEqualTo(cluster.expected(Long.MAX_VALUE));
+    }
+
+    @Test
+    @Tag("proof")
+    void aTimeAfterAnEnablingWhoseLinkIsLostIsRefused() throws IOException {
+        write();
+        run.maintain();
+        archive();
+        cluster.enable();
+        write();
+        clock.advance(Duration.ofSeconds(1));
+        Moment late = new Moment.AtTime(clock.instant());
+        cluster.writeRows(0, userRow("ann admin #a"));
+        archive();
+        archive();
+        for (Path link : objectsIn("shards/1/backups")) {
+            machine.files().delete(link);
+        }
+
+        assertThatThrownBy(() -> restore(newMachine(), RestoreOptions.to(late), NewCluster.alone("x")))
+                .hasMessageContaining("The latest moment that can be restored is");
+    }
+
+    private static FrameEncoder userRow(String text) {
+        User user = RevocationsTest.user(text);
+        return new FrameEncoder(0)
+                .add(FrameKind.PUT, true, Frames.SYSTEM, UserRow.key(user.name()), UserRow.encode(user));
+    }
+
+    private List<String> usersAt(Moment moment) throws IOException {
+        SimulatedEnvironment target = newMachine();
+        restore(target, RestoreOptions.to(moment), new NewCluster(NODES, "x", "id"));
+        Environment environment = target.environment();
+        try (Store root = NodeRestore.awaitsStart(target.files(), DATA)
+                ? Store.member(DATA.resolve("shards/0.restored"), SMALL, environment, () -> new Founding("", 0, false))
+                : Store.open(DATA, SMALL, environment)) {
+            return SystemTable.USERS.entries(root.state()).entrySet().stream()
+                    .map(row -> RevocationsTest.describe(UserRow.decode(row.getKey(), row.getValue(), 0)))
+                    .toList();
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    void theRootGetsLaterRemovalsOfUsersFromItsArchiveAndFromLaterBackups() throws IOException {
+        cluster.writeRows(0, userRow("app write: #leaked"));
+        long unsharded = write();
+        run.maintain();
+        start();
+        long sharded = write();
+        cluster.writeRows(0, userRow("app write: #new"));
+        archive();
+        archive();
+        for (long revision : List.of(unsharded, sharded)) {
+            assertThat(usersAt(revision(revision))).containsExactly("app write: #new");
+        }
+
+        cluster.writeRows(0, userRow("app read: #newer"));
+        BackupCreation.create(destination, sources, WORK, context);
+        for (long revision : List.of(unsharded, sharded)) {
+            assertThat(usersAt(revision(revision))).containsExactly("app read: #newer");
+        }
+    }
+
+    @Test
+    @Tag("proof")
+    void onlyADrillRestoresMoreShardsOntoOneMachineThanAServerHolds() throws IOException {
+        write();
+        cluster.enable();
+        for (int i = 0; i < NodeResources.REPLICAS_MAX; i++) {
+            cluster.split("k" + (100 + i));
+        }
+        run.maintain();
+
+        assertThatThrownBy(() -> Restore.run(repository(), newMachine().environment(), DATA, Moment.LATEST))
+                .hasMessageContaining("Name at least 2 nodes in --nodes");
+        assertThat(Restore.forDrill(repository(), newMachine().environment(), DATA, progress)
+                        .share())
+                .extracting(RestoreResult.Share::allShards)
+                .isEqualTo(NodeResources.REPLICAS_MAX + 1);
     }
 
     @Test
@@ -403,7 +490,10 @@ class ClusterRestoreTest {
         assertThat(Arrays.asList(
                         restore(newMachine(), options, nodes),
                         restore(newMachine(), RestoreOptions.to(revision(second)), nodes),
-                        restore(newMachine(), new RestoreOptions(revision(first), DeadlinePolicy.DROP, false), nodes),
+                        restore(
+                                newMachine(),
+                                new RestoreOptions(revision(first), DeadlinePolicy.DROP, UserPolicy.APPLY_REMOVALS),
+                                nodes),
                         restore(newMachine(), options, new NewCluster(NODES, "y", "other")),
                         restore(newMachine(), options, new NewCluster(List.of("w", "y"), "y", "id"))))
                 .map(result -> requireNonNull(result).incarnation())

@@ -8,9 +8,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.varve.backup.catalog.Catalog;
 import dev.varve.backup.format.Backup;
-import dev.varve.backup.format.IdleMark;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Description;
+import dev.varve.backup.format.IdleMark;
 import dev.varve.backup.format.Marker;
 import dev.varve.backup.format.Piece;
 import dev.varve.backup.format.PieceName;
@@ -199,7 +199,8 @@ class RestoreTest {
     @Test
     void aTimeAfterTheEndIsRefusedWithTheLastMoment() throws IOException {
         writeSixKeys();
-        String last = Times.show(Catalog.read(source.repository()).periods().getLast().to());
+        String last =
+                Times.show(Catalog.read(source.repository()).periods().getLast().to());
         source.pass(MINUTE);
         source.put("not archived", "");
         Moment late = new Moment.AtTime(source.now());
@@ -454,7 +455,11 @@ class RestoreTest {
                 "needs a newer Varve",
                 "level 99",
                 BackupName.revisionText(source.store.incarnation(), before));
-        assertThat(keys(source.revision(before))).isEqualTo("0abcdef");
+        assertThatThrownBy(() -> source.restore(source.revision(before))).hasMessageContaining("--old-users");
+        RestoreOptions old = new RestoreOptions(source.revision(before), DeadlinePolicy.KEEP, UserPolicy.OLD);
+        try (Restored restored = source.restore(source.newMachine(), old)) {
+            assertThat(String.join("", restored.keys())).isEqualTo("0abcdef");
+        }
     }
 
     @Test

@@ -30,9 +30,6 @@ import dev.varve.storage.engine.ClusterTime;
 import dev.varve.storage.engine.StateMachine;
 import dev.varve.storage.format.ClusterLevel;
 import dev.varve.storage.format.DeadlineRow;
-import dev.varve.storage.format.FrameEncoder;
-import dev.varve.storage.format.FrameKind;
-import dev.varve.storage.format.Frames;
 import dev.varve.testkit.CheckedStore;
 import dev.varve.testkit.SimulatedEnvironment;
 import java.io.IOException;
@@ -67,7 +64,8 @@ class RestoredStateTest {
     }
 
     private Restored restore(DeadlinePolicy policy) throws IOException {
-        return source.restore(source.newMachine(), new RestoreOptions(Moment.LATEST, policy, false));
+        return source.restore(
+                source.newMachine(), new RestoreOptions(Moment.LATEST, policy, UserPolicy.APPLY_REMOVALS));
     }
 
     @Test
@@ -92,7 +90,7 @@ class RestoredStateTest {
                     .isNotEqualTo(source.store.incarnation());
             assertThat(restored.store().revision()).isEqualTo(source.store.revision() + 1);
         }
-        RestoreOptions dropUsers = new RestoreOptions(Moment.LATEST, DeadlinePolicy.KEEP, true);
+        RestoreOptions dropUsers = new RestoreOptions(Moment.LATEST, DeadlinePolicy.KEEP, UserPolicy.DROP);
         try (Restored restored = source.restore(source.newMachine(), dropUsers)) {
             assertThat(restored.rows()).containsExactly(REQUEST, unknown);
         }
@@ -123,31 +121,6 @@ class RestoredStateTest {
                 Restored raised = source.restore(source.revision(after))) {
             assertThat(old.store().state().clusterLevel()).isZero();
             assertThat(raised.store().state().clusterLevel()).isEqualTo(ClusterLevel.TRANSACTIONS);
-        }
-    }
-
-    @Test
-    void usersThatChangeAfterTheMomentAreNamedAlsoInsideItsEntry() throws IOException {
-        source.start();
-        source.putRow(UserRow.key("earlier"), NOTHING);
-        long last = source.write(new FrameEncoder(0)
-                .add(FrameKind.PUT, true, Frames.SYSTEM, UserRow.key("then"), NOTHING)
-                .add(FrameKind.PUT, true, Frames.SYSTEM, UserRow.key("next"), NOTHING));
-        source.archive();
-        source.pass(ofMinutes(1));
-        source.write(new FrameEncoder(0).add(FrameKind.DELETE, true, Frames.SYSTEM, UserRow.key("gone"), NOTHING));
-        source.archive();
-
-        try (Restored restored = source.restore(source.revision(last - 1))) {
-            RestoredMoment moment = restored.result().moment();
-            assertThat(LaterUsers.find(source.repository(), moment, ProgressListener.NONE))
-                    .isEqualTo(new LaterUsers(List.of("gone", "next"), true));
-
-            source.pass(ofMinutes(1));
-            source.put("not archived", "");
-            source.backUp();
-            assertThat(LaterUsers.find(source.repository(), moment, ProgressListener.NONE))
-                    .isEqualTo(new LaterUsers(List.of("gone", "next"), false));
         }
     }
 
@@ -410,7 +383,7 @@ class RestoredStateTest {
                 source.repository(),
                 target.environment(),
                 ArchivedStore.DATA,
-                new RestoreOptions(Moment.LATEST, policy, false),
+                new RestoreOptions(Moment.LATEST, policy, UserPolicy.APPLY_REMOVALS),
                 bytes(prefix),
                 ProgressListener.NONE)) {
             for (RestoredKey key = keys.next(); key != null; key = keys.next()) {

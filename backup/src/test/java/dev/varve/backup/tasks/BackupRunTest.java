@@ -63,7 +63,8 @@ class BackupRunTest {
         Instant idle = scene.clock.instant();
         Scene.step(run);
         assertThat(calls)
-                .containsExactly("get " + Marker.OBJECT, "put idle", "done idle", "get " + Marker.OBJECT, "list backups");
+                .containsExactly(
+                        "get " + Marker.OBJECT, "put idle", "done idle", "get " + Marker.OBJECT, "list backups");
         assertThat(status().archive()).isAfter(idle);
         assertThat(status().backup())
                 .isEqualTo(scene.catalog().backups().getFirst().time());

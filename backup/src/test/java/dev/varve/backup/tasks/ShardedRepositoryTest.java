@@ -554,6 +554,19 @@ class ShardedRepositoryTest {
     }
 
     @Test
+    void aPruneNamesTheShardsThatItCannotPrune() throws IOException {
+        shard();
+        Backup backup = create();
+        assertThat(Prune.delete(open(), Duration.ZERO, context).skippedShards()).isEmpty();
+
+        open().shard(2)
+                .objects()
+                .put(Objects.requireNonNull(backup.shards().get(2)).object(), out -> out.write(1));
+
+        assertThat(Prune.delete(open(), Duration.ZERO, context).skippedShards()).containsExactly(2);
+    }
+
+    @Test
     void deletingABackupLeavesThePeriodOfTheOlderOne() throws IOException {
         shard();
         BackupRun run = run();

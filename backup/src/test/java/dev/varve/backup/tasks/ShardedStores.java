@@ -342,7 +342,7 @@ public final class ShardedStores implements AutoCloseable {
     }
 
     /** Writes rows that the model of the writes does not get, and returns their revision. */
-    long writeRows(int shard, FrameEncoder rows) throws IOException {
+    public long writeRows(int shard, FrameEncoder rows) throws IOException {
         return group(shard).write(rows, 0);
     }
 

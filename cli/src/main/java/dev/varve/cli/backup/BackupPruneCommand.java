@@ -90,7 +90,7 @@ final class BackupPruneCommand implements Callable<Integer> {
         } else {
             printText(result, since);
         }
-        return ExitCode.OK;
+        return result.skippedShards().isEmpty() ? ExitCode.OK : ExitCode.FAILED;
     }
 
     private void printJson(Prune.Result result, Instant since) throws IOException {
@@ -103,6 +103,9 @@ final class BackupPruneCommand implements Callable<Integer> {
             json.writeNumberProperty("storedBytes", result.sizeBytes());
             Reports.writeNames(
                     json, "kept", result.kept().stream().map(Backup::name).toList());
+            json.writeArrayPropertyStart("skippedShards");
+            result.skippedShards().forEach(json::writeNumber);
+            json.writeEndArray();
         });
     }
 
@@ -122,9 +125,9 @@ final class BackupPruneCommand implements Callable<Integer> {
                 + (result.kept().isEmpty()
                         ? ""
                         : ", from " + Times.show(result.kept().getFirst().time())));
-        if (result.isEmpty()) {
+        if (result.isEmpty() && result.skippedShards().isEmpty()) {
             console.println("Nothing is older than needed.");
-        } else if (!yes) {
+        } else if (!result.isEmpty() && !yes) {
             console.println("Nothing was deleted. Repeat with --yes.");
         }
     }

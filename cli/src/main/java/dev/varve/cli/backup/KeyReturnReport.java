@@ -102,6 +102,11 @@ final class KeyReturnReport implements KeyReturn.Listener {
         return count(Outcome.MISSING) + count(Outcome.MERGED) + (rules.overwrite() ? count(Outcome.DIFFERENT) : 0);
     }
 
+    /** True if no key had the prefix at the restored moment. */
+    boolean hadNoKey() {
+        return counts.keySet().stream().allMatch(Outcome.NEW::equals);
+    }
+
     /** Prints the counts. */
     void finish(RestoredMoment moment, Instant now) throws IOException {
         if (json != null) {
@@ -129,7 +134,7 @@ final class KeyReturnReport implements KeyReturn.Listener {
                         "%-10s %" + width + "s  %s", outcome.text(), number(count(outcome)), fate(outcome)));
             }
         }
-        if (counts.keySet().stream().allMatch(Outcome.NEW::equals)) {
+        if (hadNoKey()) {
             console.println("Nothing was written: no such key existed at that moment. Check --prefix and --to.");
         } else if (writes() == 0) {
             console.println(

@@ -6,7 +6,6 @@ import dev.varve.backup.progress.ProgressListener.Unit;
 import dev.varve.backup.repository.OpenRepository;
 import dev.varve.backup.repository.Repository;
 import dev.varve.backup.restore.DeadlinePolicy;
-import dev.varve.backup.restore.LaterUsers;
 import dev.varve.backup.restore.Moment;
 import dev.varve.backup.restore.NewCluster;
 import dev.varve.backup.restore.Restore;
@@ -14,9 +13,9 @@ import dev.varve.backup.restore.RestoreOptions;
 import dev.varve.backup.restore.RestoreResult;
 import dev.varve.backup.restore.RestoredKeys;
 import dev.varve.backup.restore.ShardStaging;
+import dev.varve.backup.restore.UserPolicy;
 import dev.varve.cli.ConnectionOptions;
 import dev.varve.cli.Console;
-import dev.varve.cli.ErrorMessage;
 import dev.varve.cli.ExitCode;
 import dev.varve.cli.KeyOptions;
 import dev.varve.cli.OutputOptions;
@@ -66,9 +65,9 @@ import picocli.CommandLine.TypeConversionException;
 public final class RestoreCommand implements Callable<Integer> {
 
     private static final List<String> OF_DATA =
-            List.of("--if-empty", "--drop-users", "--nodes", "--node-id", "--restore-id", "--shard");
-    private static final List<String> OF_WHOLE =
-            List.of("--to", "--deadlines", "--if-empty", "--drop-users", "--nodes", "--node-id", "--restore-id");
+            List.of("--if-empty", "--drop-users", "--old-users", "--nodes", "--node-id", "--restore-id", "--shard");
+    private static final List<String> OF_WHOLE = List.of(
+            "--to", "--deadlines", "--if-empty", "--drop-users", "--old-users", "--nodes", "--node-id", "--restore-id");
     private static final List<String> OF_INTO =
             List.of("--prefix", "--all", "--overwrite", "--merge", "--as", "--list", "--yes", "--work-dir");
 
@@ -103,6 +102,12 @@ public final class RestoreCommand implements Callable<Integer> {
 
     @Option(names = "--drop-users", description = "With --data: delete all users, so that the store is like a new one.")
     private boolean dropUsers;
+
+    @Option(
+            names = "--old-users",
+            description = "With --data: restore the users as they were. By default, users, secrets and rights that"
+                    + " were removed after the moment stay removed.")
+    private boolean oldUsers;
 
     @Option(
             names = "--nodes",
@@ -212,7 +217,7 @@ public final class RestoreCommand implements Callable<Integer> {
                         + Times.show(at.time()) + ".");
             }
         }
-        RestoreOptions options = new RestoreOptions(moment, deadlines, dropUsers);
+        RestoreOptions options = new RestoreOptions(moment, deadlines, users());
         if (repository.savedCopy(console) != null && (data != null || !moment.equals(Moment.LATEST))) {
             throw new Usage("The copy of a replica has only its last state, and only a part of the keys. Use --into"
                     + " URL, without --data and --to.");
@@ -229,6 +234,13 @@ public final class RestoreCommand implements Callable<Integer> {
             return putBack(environment, into, options);
         }
         throw new Usage("Give either --data DIR for a new store, or --prefix KEY --into URL to put keys back.");
+    }
+
+    private UserPolicy users() {
+        if (dropUsers && oldUsers) {
+            throw new Usage("Give either --drop-users, which deletes all users, or --old-users, which restores them.");
+        }
+        return dropUsers ? UserPolicy.DROP : oldUsers ? UserPolicy.OLD : UserPolicy.APPLY_REMOVALS;
     }
 
     private void refuse(List<String> options, String needed) {
@@ -280,10 +292,9 @@ public final class RestoreCommand implements Callable<Integer> {
                         environment,
                         directory.toAbsolutePath(),
                         result.moment().time());
-                LaterUsers later =
-                        dropUsers || !result.hasUsers() ? new LaterUsers(List.of(), true) : laterUsers(open, result);
                 var _ = Thread.interrupted(); // An interrupt could close standard output.
-                report.restored(result, options, later, environment.wallClock().instant());
+                report.restored(
+                        result, options, directory, environment.wallClock().instant());
                 console.out().flush();
             }
         }
@@ -315,16 +326,6 @@ public final class RestoreCommand implements Callable<Integer> {
             console.out().flush();
         }
         return ExitCode.OK;
-    }
-
-    /** The store is finished by now, so a failure here is only a warning. */
-    private LaterUsers laterUsers(OpenRepository open, RestoreResult result) {
-        try (TaskProgress progress = new TaskProgress(console)) {
-            return LaterUsers.find(open, result.moment(), progress);
-        } catch (IOException e) {
-            console.say("Warning: later changes of users are unknown. " + ErrorMessage.of(e));
-            return new LaterUsers(List.of(), false);
-        }
     }
 
     private int putBack(Environment environment, String urls, RestoreOptions options) throws IOException {
@@ -376,7 +377,8 @@ public final class RestoreCommand implements Callable<Integer> {
                     console.say("The latest state may already lack the lost keys. Find the delete with 'varve backup"
                             + " log', and give --to before:REVISION.");
                 }
-                return !yes || report.failures() + incomplete == 0 ? ExitCode.OK : ExitCode.FAILED;
+                boolean missedTheKeys = report.hadNoKey() && repository.savedCopy(console) == null;
+                return yes && (missedTheKeys || report.failures() + incomplete > 0) ? ExitCode.FAILED : ExitCode.OK;
             }
         }
     }

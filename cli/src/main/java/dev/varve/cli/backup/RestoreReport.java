@@ -3,7 +3,6 @@ package dev.varve.cli.backup;
 import dev.varve.backup.format.BackupName;
 import dev.varve.backup.format.Times;
 import dev.varve.backup.restore.DeadlinePolicy;
-import dev.varve.backup.restore.LaterUsers;
 import dev.varve.backup.restore.NewCluster;
 import dev.varve.backup.restore.RestoreOptions;
 import dev.varve.backup.restore.RestoreResult;
@@ -14,7 +13,6 @@ import dev.varve.cli.OutputFormat;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import tools.jackson.core.JsonGenerator;
@@ -42,10 +40,10 @@ final class RestoreReport {
                                 + " --bootstrap, and this one empty and without.");
     }
 
-    void restored(RestoreResult result, RestoreOptions options, LaterUsers later, Instant now) throws IOException {
+    void restored(RestoreResult result, RestoreOptions options, Path directory, Instant now) throws IOException {
         String incarnation = BackupName.incarnationText(result.incarnation());
         if (json) {
-            printJson(result, options, later, incarnation);
+            printJson(result, options, incarnation);
             return;
         }
         print("restored", List.of(describe(result.moment(), now)));
@@ -59,7 +57,7 @@ final class RestoreReport {
         }
         print("deadlines", deadlines(result, options.deadlines()));
         if (result.hasUsers()) {
-            print("users", options.dropUsers() ? droppedUsers(result.users()) : users(result.users(), later));
+            print("users", RestoredUsersReport.lines(result, options.users(), directory));
         }
         String accept = "give 'varve backup' the option --accept " + incarnation;
         print("next", share == null ? List.of(accept) : List.of(start(share.cluster()), accept));
@@ -100,8 +98,7 @@ final class RestoreReport {
                         : ". The cluster begins when " + String.join(", ", cluster.nodes()) + " run");
     }
 
-    private void printJson(RestoreResult result, RestoreOptions options, LaterUsers later, String incarnation)
-            throws IOException {
+    private void printJson(RestoreResult result, RestoreOptions options, String incarnation) throws IOException {
         Reports.printJson(console, out -> {
             out.writeBooleanProperty("restored", true);
             write(out, result.moment());
@@ -118,17 +115,9 @@ final class RestoreReport {
                 out.writeEndArray();
                 out.writeNumberProperty("allShards", share.allShards());
             }
-            if (!result.hasUsers()) {
-                return;
+            if (result.hasUsers()) {
+                RestoredUsersReport.write(out, result, options.users());
             }
-            out.writeObjectPropertyStart("users");
-            out.writeNumberProperty("kept", options.dropUsers() ? 0 : result.users());
-            out.writeNumberProperty("deleted", options.dropUsers() ? result.users() : 0);
-            out.writeArrayPropertyStart("changedSince");
-            later.names().forEach(out::writeString);
-            out.writeEndArray();
-            out.writeBooleanProperty("changesComplete", later.complete());
-            out.writeEndObject();
         });
     }
 
@@ -164,29 +153,6 @@ final class RestoreReport {
             case EXTEND -> List.of(stay + " for the time that was left then" + revoked);
             case DROP -> List.of(gone + ": all that had a deadline");
         };
-    }
-
-    private static List<String> droppedUsers(int users) {
-        return List.of(Reports.count(users, "user") + " deleted. Requests need no secret, unless the server gets"
-                + " --first-admin-file");
-    }
-
-    private static List<String> users(int users, LaterUsers later) {
-        List<String> lines = new ArrayList<>();
-        String then = users == 0
-                ? "the store had no users"
-                : users == 1 ? "1, as it was then" : users + ", as they were then";
-        lines.add(then
-                + (later.names().isEmpty()
-                        ? ""
-                        : ". Changed since, check again: " + Reports.text(String.join(", ", later.names()))));
-        if (!later.complete()) {
-            lines.add("not all later writes could be read, so check all users");
-        }
-        if (users > 0) {
-            lines.add("secrets that were removed since then work again");
-        }
-        return lines;
     }
 
     private void print(String subject, List<String> lines) throws IOException {

@@ -159,7 +159,6 @@ class RestoreCommandTest {
                 deadlines  0 keys were deleted
                            1 key stays, even if it was deleted since. --deadlines drop deletes it
                 users      1, as it was then
-                           secrets that were removed since then work again
                 next       give 'varve backup' the option --accept \\p{XDigit}{16}
                 """);
         assertThat(shell.run("verify", data().toString()))
@@ -171,6 +170,71 @@ class RestoreCommandTest {
             assertThatThrownBy(() -> server.get("o/a")).isInstanceOf(RefusedException.class);
             assertThat(app.get(bytes("o/a"))).asString().isEqualTo("old");
         }
+    }
+
+    @Test
+    void aTimeAfterTheEndIsRefusedForADirectoryAnUndoAndItsDryRun() {
+        try (Server server = Server.start(ServerOptions.builder(directory.resolve("live")))) {
+            String into = "--into=" + server.url();
+            for (String options : List.of("--data=" + data(), into + " --all", into + " --all --yes")) {
+                assertThat(restore((options + " --to=2100-01-01T00:00Z").split(" ")))
+                        .isEqualTo(ExitCode.FAILED);
+                assertThat(shell.err())
+                        .contains("is after the end of the repository. Its last moment is", "--to latest");
+            }
+            assertThat(server.count("")).isZero();
+        }
+        assertThat(data()).doesNotExist();
+    }
+
+    @Test
+    void laterRemovalsAreListedAndOnlyTheSecretThatReplacedALeakedOneWorks() {
+        String own = directory.resolve("repository").toString();
+        String leaked;
+        String replacement;
+        String first;
+        try (Server server = Server.start(ServerOptions.builder(directory.resolve("old")))) {
+            server.put("o/a", "old");
+            leaked = server.addUser("app", "{\"write\":\"o/\"}");
+            server.addUser("bob", "{\"monitor\":true}");
+            assertThat(shell.run("backup", "create", own, "--url", server.url(), "-o", "raw"))
+                    .isZero();
+            first = shell.out().strip();
+            server.client().document("DELETE", "/v1/users/bob", null, null);
+            server.client().document("DELETE", "/v1/users/app/secrets/" + leaked.substring(4, 12), null, null);
+            replacement = server.addUser("app", "{\"read\":\"o/\"}");
+            server.addUser("later", "{\"admin\":true}");
+            assertThat(shell.run("backup", "create", own, "--url", server.url()))
+                    .isZero();
+        }
+        String oldId = leaked.substring(4, 12);
+        String newId = replacement.substring(4, 12);
+
+        assertThat(shell.run("restore", own, "--to", first, "--data", data().toString()))
+                .isZero();
+        assertThat(shell.out()).contains("""
+                users      1, with these later changes. --old-users restores them as they were then
+                           app: loses write o/, gets read o/, loses secret %s, gets secret %s
+                           bob: removed
+                           later additions are not restored: later
+                """.formatted(oldId, newId));
+        try (Server server = start();
+                VarveClient thief = VarveClient.connect(
+                        server.url(), ClientOptions.defaults().withSecret(leaked));
+                VarveClient app = VarveClient.connect(
+                        server.url(), ClientOptions.defaults().withSecret(replacement))) {
+            assertThatThrownBy(() -> thief.get(bytes("o/a"))).isInstanceOf(RefusedException.class);
+            assertThat(app.get(bytes("o/a"))).asString().isEqualTo("old");
+        }
+        assertThat(shell.run("restore", own, "--to", first, "--data", directory + "/json", "-o", "json"))
+                .isZero();
+        assertThat(shell.out()).contains("""
+                "applied":[{"name":"app","change":"changed","removedRights":[{"write":"o/"}],\
+                "addedRights":[{"read":"o/"}],"removedSecrets":["%s"],"addedSecrets":["%s"],"shortenedSecrets":[]},\
+                {"name":"bob","change":"removed",""".formatted(oldId, newId));
+        assertThat(shell.run("restore", own, "--to", first, "--data", directory + "/as-then", "--old-users"))
+                .isZero();
+        assertThat(shell.out()).contains("2, as they were then");
     }
 
     @Test
@@ -231,6 +295,8 @@ class RestoreCommandTest {
                 List.of(data, "--nodes=a,b", "--restore-id=x"), "Name this machine's node with --node-id",
                 List.of(data, "--nodes=a,b", "--node-id=a"), "need --restore-id",
                 List.of(data, "--nodes=a,b", "--node-id=a", "--restore-id=x", "--to=1h ago"), "Give all of them --to 2",
+                List.of(into, "--all", "--old-users"), "--old-users works only with --data",
+                List.of(data, "--old-users", "--drop-users"), "Give either --drop-users",
                 List.of(into, "--all", "--nodes=a"), "--nodes works only with --data");
         ofShards.forEach(this::refuse);
         Map.of(

@@ -109,6 +109,10 @@ class StatusCommandsTest {
                 .endsWith("Nothing was written: no such key existed at that moment. Check --prefix and --to.\n");
         assertThat(output("restore", repository, "--prefix", "app/", "--into", url))
                 .endsWith("Nothing was written: no key has to be put back.\n");
+        assertThat(shell.run("restore", repository, "--prefix", "ap/", "--into", url, "--yes"))
+                .isEqualTo(ExitCode.FAILED);
+        assertThat(shell.run("restore", repository, "--prefix", "app/", "--into", url, "--yes"))
+                .isEqualTo(ExitCode.OK);
     }
 
     @Test

@@ -59,6 +59,13 @@ public record Right(Kind kind, byte[] prefix) {
         return new Right(kind, NOTHING);
     }
 
+    /** Returns the right that allows what both allow; null if they have nothing in common. */
+    public @Nullable Right intersection(Right other) {
+        Kind common = kind.includes(other.kind) ? other.kind : kind;
+        byte[] longer = prefix.length > other.prefix.length ? prefix : other.prefix;
+        return allows(common, longer) && other.allows(common, longer) ? new Right(common, longer) : null;
+    }
+
     /** Returns whether this right allows the kind of access to a key. */
     boolean allows(Kind wanted, byte[] key) {
         return kind.includes(wanted)

@@ -91,7 +91,7 @@ public record User(String name, boolean disabled, List<Right> rights, List<Secre
     }
 
     /** Returns whether the user can administer the cluster: has the right, and a secret that has not expired. */
-    boolean administers(long nowMicros) {
+    public boolean administers(long nowMicros) {
         return has(Right.Kind.ADMIN)
                 && (isAnonymous() || secrets.stream().anyMatch(secret -> !secret.isExpired(nowMicros)));
     }

@@ -227,6 +227,11 @@ public final class RestoreDirectory implements Closeable {
         verify(name);
     }
 
+    /** Returns the path of a temporary file. The end of the restore removes it, and so does the next attempt. */
+    public Path scratch() {
+        return work.resolve(SOURCE + "scratch");
+    }
+
     /** Takes all files of the backup from a directory in which they never change. */
     void linkFrom(Path store) throws IOException {
         for (FileName name : HeldFiles.names(backup)) {

@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.LongConsumer;
+import java.util.function.LongToIntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -49,7 +50,7 @@ public final class TableReader implements Closeable {
     private final Path path;
     private final FileName name;
     private final StoreId storeId;
-    private final SegmentSet segments;
+    private final LongToIntFunction segmentNumbers;
     private final TableInfo info;
     private final BlockCache cache;
     private final long cacheNumber;
@@ -85,16 +86,48 @@ public final class TableReader implements Closeable {
             SegmentSet segments,
             BlockCache cache,
             long store) {
+        Path path = directory.resolve(new FileName(FileKind.TABLE, info.id()).toString());
+        this(files, path, storeId, info, id -> numberIn(segments, id), cache, store);
+    }
+
+    /**
+     * Creates a reader of a copy that belongs to no open store.
+     *
+     * @param segmentNumbers gives each segment's id the number that the positions of entries will have
+     */
+    public static TableReader ofCopy(
+            FileSystem files,
+            Path copy,
+            StoreId storeId,
+            TableInfo info,
+            LongToIntFunction segmentNumbers,
+            BlockCache cache) {
+        return new TableReader(files, copy, storeId, info, segmentNumbers, cache, 0);
+    }
+
+    private TableReader(
+            FileSystem files,
+            Path path,
+            StoreId storeId,
+            TableInfo info,
+            LongToIntFunction segmentNumbers,
+            BlockCache cache,
+            long store) {
         this.files = files;
         this.name = new FileName(FileKind.TABLE, info.id());
-        this.path = directory.resolve(name.toString());
+        this.path = path;
         this.storeId = storeId;
-        this.segments = segments;
+        this.segmentNumbers = segmentNumbers;
         this.info = info;
         this.cache = cache;
         this.cacheNumber = cache.newFile(store);
         this.filter = cache.filters().newSlot();
         this.deadlines = new TableDeadlines(info.deadlines(), this::load);
+    }
+
+    private static int numberIn(SegmentSet segments, long id) {
+        var segment = segments.find(id);
+        return segment == null ? UNKNOWN_SEGMENT : segment.number();
     }
 
     /** The metadata of the table in the manifest. */
@@ -247,8 +280,7 @@ public final class TableReader implements Closeable {
         }
         int[] numbers = new int[list.remaining() / DICTIONARY_ENTRY_BYTES];
         for (int i = 0; i < numbers.length; i++) {
-            var segment = segments.find(list.getLong());
-            numbers[i] = segment == null ? UNKNOWN_SEGMENT : segment.number();
+            numbers[i] = segmentNumbers.applyAsInt(list.getLong());
             list.getLong();
         }
         return numbers;

@@ -38,6 +38,13 @@ public final class CompleteSegment {
         }
     }
 
+    /** Returns a segment from which values can be read. The caller closes the file. */
+    public static Segment of(FileName name, StoreFile file) throws IOException {
+        Segment segment = new Segment(name.kind(), 0, name.id(), file, (int) file.size());
+        segment.finish(segment.capacity());
+        return segment;
+    }
+
     private static void verifyRecords(StoreFile file, FileName name) throws IOException {
         Segment segment = new Segment(FileKind.LOG, 0, name.id(), file, (int) file.size());
         LogScanner records = new LogScanner(segment, FileHeader.BYTES);
